@@ -25,8 +25,8 @@ func buggyStep(c demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 // This example finds the bug in a core. A test would pass the same Options to [simtest.Run].
 func Example() {
 	failures, err := simtest.Failures(simtest.Options{
-		Spec:    sim.Spec{Scenario: "calm"},
-		Seeds:   20,
+		Spec:    sim.Spec{Scenario: "calm", Ops: 32},
+		Seeds:   50,
 		Adapter: core.New(demuxtest.New(buggyStep)),
 	})
 	if err != nil {

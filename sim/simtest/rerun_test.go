@@ -31,13 +31,10 @@ func runChild(t *testing.T, value string, args ...string) (stdout, stderr string
 }
 
 func TestCommandDoesNotDependOnFirst(t *testing.T) {
-	calm := sim.Spec{Scenario: "calm", Ops: 32}
-	frequent := withShare("0.1%")
-	frequent.Seeds = 150
 	for name, o := range map[string]Options{
-		"violation":      {Spec: calm, Adapter: wrongCore, Seeds: 50},
-		"too-frequent":   frequent,
-		"nondeterminism": {Spec: calm, Adapter: core.New(newForgetfulCore), Seeds: 128},
+		"violation":      {Spec: contended, Adapter: wrongCore, Seeds: 10},
+		"too-frequent":   withShare("0.1%"),
+		"nondeterminism": {Spec: sim.Spec{Scenario: "calm", Ops: 8}, Adapter: core.New(newForgetfulCore), Seeds: 128},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if first, err := strconv.ParseUint(os.Getenv(childEnv), 10, 64); err == nil {
@@ -88,7 +85,7 @@ func TestDeadlineKeepsFindings(t *testing.T) {
 		return
 	}
 
-	o := Options{Spec: sim.Spec{Scenario: "calm"}, Adapter: wrongCore, Seeds: 1_000_000}
+	o := Options{Spec: contended, Adapter: wrongCore, Seeds: 1_000_000}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	_, failures, err := o.sweep(ctx, func(total *sweep.Chunk) {

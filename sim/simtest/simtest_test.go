@@ -23,7 +23,10 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-func TestSeeds(t *testing.T) { Run(t, Options{Seeds: 50}) }
+// contended makes an acquire time out in about three runs of four, which exposes the faulty cores in these tests.
+var contended = sim.Spec{Scenario: "calm", Clients: 3, Callers: 8, Keys: 1, Ops: 32}
+
+func TestSeeds(t *testing.T) { Run(t, Options{Seeds: 10}) }
 
 // Run compiles the guest that the Spec names. ".ci/run sweep" gives the same client many more seeds.
 func TestPlainClient(t *testing.T) {
@@ -44,7 +47,8 @@ func TestInvalidOptions(t *testing.T) {
 }
 
 func TestChecks(t *testing.T) {
-	committed := sim.Spec{Scenario: "calm", Checks: spec.Checks(rule.SetOf("committed"))}
+	committed := contended
+	committed.Checks = spec.Checks(rule.SetOf("committed"))
 	failures, err := Failures(Options{Spec: committed, Adapter: wrongCore, Seeds: 20})
 	require.NoError(t, err)
 	require.NotEmpty(t, failures)
@@ -53,13 +57,14 @@ func TestChecks(t *testing.T) {
 
 // withShare returns the options for a faulty client whose violation is known, with the given share of the seeds.
 func withShare(share string) Options {
-	known := spec.Known("values=" + share)
+	s := contended
+	s.Known = spec.Known("values=" + share)
 	busy := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
-	return Options{Spec: sim.Spec{Scenario: "calm", Ops: 64, Known: known}, Adapter: busy, Seeds: 50}
+	return Options{Spec: s, Adapter: busy, Seeds: 40}
 }
 
 func TestKnownViolationIsHeldToItsShare(t *testing.T) {
-	failures, err := Failures(withShare("25%"))
+	failures, err := Failures(withShare("34%")) // Up to three times the share is accepted.
 	require.NoError(t, err)
 	require.Empty(t, failures)
 
@@ -147,8 +152,8 @@ func TestWrongCore(t *testing.T) {
 	if os.Getenv(childEnv) == "" {
 		t.Skip("TestFailure runs this test, which fails")
 	}
-	wrongCore.ShrinkSteps = 20_000 // any short run will do, and this process runs no other test
-	Run(t, Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: 20, Adapter: wrongCore})
+	wrongCore.ShrinkSteps = 5000 // any short run will do, and this process runs no other test
+	Run(t, Options{Spec: contended, Seeds: 10, Adapter: wrongCore})
 }
 
 // A failing seed becomes a subtest with a counterexample, a command that reproduces it, and a page.

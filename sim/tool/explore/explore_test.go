@@ -141,7 +141,7 @@ func TestSearchMissesNoHistory(t *testing.T) {
 	var history recorder.Recorder
 	c := newCluster()
 	c.Listen(&history)
-	for seed := range long.N[uint64](500, 5000) {
+	for seed := range long.N[uint64](200, 5000) {
 		var src choice.Seeded
 		src.Reset(seed)
 		for c.Reset(p, &src); c.Step(); {

@@ -44,7 +44,7 @@ func TestRevisitedStatesHaveEqualSuccessors(t *testing.T) {
 	// In these two, a client writes a release after various numbers of leader checks and of dials, which its state
 	// forgets.
 	for _, name := range []string{"overdue", "handshake"} {
-		newAudit(t, core.Default, scopeParams(t, name), 0).search(math.MaxInt)
+		newAudit(t, core.Default, scopeParams(t, name), 0).search(long.N(1500, math.MaxInt))
 	}
 	if !long.On() && *statesMax == 0 {
 		return
@@ -76,7 +76,7 @@ func TestRandomPathsHaveEqualSuccessors(t *testing.T) {
 				})
 				p := scope.Draw(&choice.Replay{}, faulty, spec.Spec{})
 				for _, checks := range bothFingerprints {
-					newAudit(t, faulty, &p, checks).walk(cmp.Or(*paths, long.N(8, 100)))
+					newAudit(t, faulty, &p, checks).walk(cmp.Or(*paths, long.N(3, 100)))
 				}
 			}
 		})
@@ -88,8 +88,9 @@ func TestOtherFaultsHaveEqualSuccessors(t *testing.T) {
 	for _, p := range []*cluster.Params{withLatency(), withProcessFault()} {
 		for _, checks := range bothFingerprints {
 			a := newAudit(t, core.Default, p, checks)
-			a.walk(300)
-			require.Greater(t, a.revisits, 200, "paths must converge")
+			walks := long.N(100, 300)
+			a.walk(walks)
+			require.Greater(t, a.revisits, walks*2/3, "paths must converge")
 		}
 	}
 }

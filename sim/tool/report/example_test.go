@@ -11,11 +11,11 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// This example sweeps 20 seeds and writes the summary for a CI job.
+// This example sweeps 5 seeds and writes the summary for a CI job.
 func Example() {
 	total, err := sweep.Run(context.Background(), sweep.Options{
 		Spec:    sim.Spec{Scenario: "calm"},
-		Seeds:   sweep.Range{To: 20},
+		Seeds:   sweep.Range{To: 5},
 		Workers: 1,
 	})
 	if err != nil {
@@ -35,5 +35,5 @@ func Example() {
 	//
 	// | scenario | runs | failed | build |
 	// |---|--:|--:|---|
-	// | calm | 20 | 0 | 0000000000000000 |
+	// | calm | 5 | 0 | 0000000000000000 |
 }

@@ -16,6 +16,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
@@ -46,11 +47,12 @@ func TestRunPage(t *testing.T) {
 	slow.Cost = 100 // a small budget for shrinking suffices
 	s := sweep.NewSession(&slow)
 	var whole *replay.File
-	for seed := uint64(0); whole == nil || whole.Verdict != sim.Violation; seed++ {
+	seedtest.Find(t, 1000, "fails between steps 50 and 500", func(seed uint64) bool {
 		var err error
-		whole, _, err = replay.Record(s, seed, sim.Config{})
+		whole, _, err = replay.Record(s, seed, sim.Config{Spec: sim.Spec{Scenario: "leader-storm", Ops: 32}})
 		require.NoError(t, err)
-	}
+		return whole.Verdict == sim.Violation && whole.Step > 50 && whole.Step < 500
+	})
 	short, _, err := s.Shrink(context.Background(), whole)
 	require.NoError(t, err)
 

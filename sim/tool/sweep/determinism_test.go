@@ -12,9 +12,12 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/sweep"
 )
+
+var shortRun = sim.Spec{Scenario: "calm", Ops: 32}
 
 // An unruly core ignores acquires once its bug has struck.
 type unruly struct {
@@ -66,7 +69,7 @@ func TestClientIsBlamed(t *testing.T) {
 				return &unruly{Core: m, bug: bug}, err
 			})
 			seeds := sweep.Range{From: 124, To: 128}
-			total, _ := run(sweep.Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: seeds, Workers: 1, Adapter: a})
+			total, _ := run(sweep.Options{Spec: shortRun, Seeds: seeds, Workers: 1, Adapter: a})
 			require.NotEmpty(t, total.Findings)
 			for _, f := range total.Findings {
 				require.Equal(t, sim.Violation, f.Example.Verdict)
@@ -113,12 +116,18 @@ func TestRuleComesBeforeDeterminism(t *testing.T) {
 	})
 	a.Cost = 100 // for few repetitions and little shrinking
 	total, _ := run(sweep.Options{
-		Spec: sim.Spec{Scenario: "calm", Ops: 16}, Seeds: sweep.Range{To: 60}, Workers: 1, Adapter: a,
+		Spec: sim.Spec{Scenario: "calm", Ops: 16}, Seeds: sweep.Range{To: 100}, Workers: 1, Adapter: a,
 	})
 	findings := sweep.Ranked(total.Findings)
 	require.Equal(t, "client-determinism", findings[len(findings)-1].Example.Property)
 	first := findings[0].Example
 	require.Equal(t, "match", first.Property)
+
+	// The sweep's example is its shortest failure, which may leave nothing to shrink.
+	seedtest.Find(t, 1000, "fails after step 80", func(seed uint64) bool {
+		_, first = record(t, sweep.NewSession(a), seed, shortRun)
+		return first.Fails() && first.Step > 80
+	})
 
 	// Neither the recording nor the shrinker is misled by what their earlier runs have left in the clients.
 	s := sweep.NewSession(a)
@@ -134,7 +143,7 @@ func TestRuleComesBeforeDeterminism(t *testing.T) {
 
 func TestSimulatorIsBlamed(t *testing.T) {
 	s := sweep.NewSession(nil)
-	res, err := s.Run(1, sim.Config{})
+	res, err := s.Run(1, sim.Config{Spec: shortRun})
 	require.NoError(t, err)
 	res.Hash++
 	require.Equal(t, sim.InternalError, s.CheckDeterminism(res).Verdict)
@@ -172,7 +181,7 @@ func TestRepeatChangesNothingForCorrectClient(t *testing.T) {
 // A client that is used again may fail because of any earlier seed, which no repetition has to hit.
 func TestViolationThatDoesNotRecurIsTheClients(t *testing.T) {
 	s := sweep.NewSession(nil)
-	res, err := s.Run(1, sim.Config{})
+	res, err := s.Run(1, sim.Config{Spec: shortRun})
 	require.NoError(t, err)
 	res.Verdict, res.Property = sim.Violation, "recovers"
 	res = s.CheckDeterminism(res)

@@ -16,7 +16,7 @@ func Example() {
 	for i := range uint64(2) {
 		shard := sweep.Shard{Number: i, Count: 2}
 		result, err := sweep.Run(context.Background(), sweep.Options{
-			Spec:    sim.Spec{Scenario: spec.Mix},
+			Spec:    sim.Spec{Scenario: spec.Mix, Ops: 16},
 			Seeds:   sweep.Range{To: 50},
 			Shard:   shard,
 			Workers: 2,

@@ -39,9 +39,13 @@ var (
 	})}
 )
 
+// contended makes an acquire time out in about three runs of four, so ten seeds are enough to expose busy.
+var contended = sim.Spec{Scenario: "calm", Clients: 3, Callers: 8, Keys: 1, Ops: 32}
+
 func slow(step func(demux.Core, demux.Time, *demux.Input) []demux.Effect) *adapter.Adapter {
 	a := core.New(demuxtest.New(step))
-	a.Cost = 1000 // for little shrinking
+	a.Cost = 1000           // for few repetitions
+	a.ShrinkSteps = 100_000 // for little shrinking and few fuzzed runs
 	return a
 }
 
@@ -52,7 +56,7 @@ func (v version) night(t *testing.T, ctx context.Context, dir string, seeds Rang
 	s, err := OpenStore(dir, &client, noComment)
 	require.NoError(t, err)
 	defer s.Close()
-	p := Plan{Build: NewSession(&client).Build(), Spec: sim.Spec{Scenario: "calm", Ops: 16}, Seeds: seeds}
+	p := Plan{Build: NewSession(&client).Build(), Spec: contended, Seeds: seeds}
 	skip, err := s.Begin(p, false)
 	require.NoError(t, err)
 	o := Options{Spec: p.Spec, Seeds: seeds, Skip: skip, Workers: 1, Adapter: &client, Chunk: s.AddChunk}
@@ -68,7 +72,7 @@ func (v version) night(t *testing.T, ctx context.Context, dir string, seeds Rang
 // withFinding returns a directory in which busy has failed, and that finding.
 func withFinding(t *testing.T) (dir string, f Finding) {
 	dir = t.TempDir()
-	findings := busy.night(t, t.Context(), dir, Range{To: 20})
+	findings := busy.night(t, t.Context(), dir, Range{To: 10})
 	require.Len(t, findings, 1)
 	return dir, findings[0]
 }
@@ -109,7 +113,7 @@ func TestNewHitLeavesFileThatPasses(t *testing.T) {
 	require.NoError(t, old.Save(found.ReplayFile))
 
 	for source := range uint64(2) {
-		findings := version{4 + source, busy.client}.night(t, t.Context(), dir, Range{To: 20})
+		findings := version{4 + source, busy.client}.night(t, t.Context(), dir, Range{To: 10})
 		require.Len(t, findings, 1)
 		require.Equal(t, strings.TrimSuffix(found.ReplayFile, replayExt)+"-2"+replayExt, findings[0].ReplayFile)
 		require.Equal(t, StillFails, NewSession(busy.client).Replay(load(t, findings[0].ReplayFile), false).State)
@@ -120,7 +124,7 @@ func TestNewHitLeavesFileThatPasses(t *testing.T) {
 func TestDamagedFileIsNoCommand(t *testing.T) {
 	dir, found := withFinding(t)
 	require.NoError(t, os.WriteFile(found.ReplayFile, []byte("junk\n"), 0o666))
-	findings := busy.night(t, t.Context(), dir, Range{To: 20})
+	findings := busy.night(t, t.Context(), dir, Range{To: 10})
 	require.Len(t, findings, 2)
 	require.Empty(t, findings[0].ReplayFile)
 	require.Equal(t, Unreadable, findings[1].Replay)
@@ -142,7 +146,7 @@ func TestKilledSweepKeepsSeedAndBuild(t *testing.T) {
 	s, err := OpenStore(t.TempDir(), busy.client, noComment)
 	require.NoError(t, err)
 	defer s.Close()
-	p := Plan{Build: 7, Spec: sim.Spec{Scenario: "calm", Ops: 16}, Seeds: Range{To: 20}}
+	p := Plan{Build: 7, Spec: contended, Seeds: Range{To: 10}}
 	_, err = s.Begin(p, false)
 	require.NoError(t, err)
 	o := Options{Spec: p.Spec, Seeds: p.Seeds, Workers: 1, Adapter: busy.client, Chunk: s.AddChunk}
@@ -161,15 +165,15 @@ func TestInterruptedSweepIsShrunkByTheNext(t *testing.T) {
 	dir := t.TempDir()
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
-	name := busy.night(t, interrupted, dir, Range{To: 20})[0].ReplayFile
+	name := busy.night(t, interrupted, dir, Range{To: 10})[0].ReplayFile
 	require.True(t, load(t, name).Seeded)
 	require.Equal(t, NotReproduced, correct.night(t, t.Context(), dir, Range{})[0].Replay)
 
-	busy.night(t, t.Context(), dir, Range{To: 20})
+	busy.night(t, t.Context(), dir, Range{To: 10})
 	require.False(t, load(t, name).Seeded)
 
 	require.NoError(t, os.Remove(name))
-	busy.night(t, t.Context(), dir, Range{To: 20})
+	busy.night(t, t.Context(), dir, Range{To: 10})
 	require.False(t, load(t, name).Seeded, "the log still has the finding")
 }
 

@@ -2,6 +2,7 @@ package sweep_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,12 +11,13 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/sweep"
 )
 
 // A racyGuest is the core with synchronizing points in each step. It panics if, in the step of a release, it is
-// preempted at the second point before the function "lock".
+// preempted at the second point before the function "lock", counted from its previous preemption.
 type racyGuest struct {
 	sim.Client
 	functions []string
@@ -46,7 +48,7 @@ func (c *racyGuest) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, e
 		if function == "lock" && locks == 2 && in.Kind == adapter.Release {
 			return nil, &trace.Failure{Property: adapter.PropertyPanic}
 		}
-		d = c.preempter.Distance()
+		locks, d = 0, c.preempter.Distance()
 	}
 	return c.Client.Step(now, in)
 }
@@ -61,16 +63,6 @@ func racySession(caller string, functions ...string) *sweep.Session {
 
 func TestPreemptionIsFoundAgainByItsPlace(t *testing.T) {
 	before := racySession("step", "send", "lock", "lock")
-	config := sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: 40, Faults: "client.switch=0.7,others=0"}}
-	var file *replay.File
-	for seed := uint64(0); file == nil || !file.Fails(); seed++ {
-		require.Less(t, seed, uint64(100), "no seed shows the race")
-		file, _, _ = replay.Record(before, seed, config)
-	}
-	file.Locate(before)
-	require.Regexp(t, `\npreemption \d+ sync lock in step 1 1\ndraws\n`, string(file.Text()))
-	file, err := replay.Parse(file.Text())
-	require.NoError(t, err)
 
 	// An edit adds so many points that few distances reach the race at all.
 	var added []string
@@ -79,6 +71,24 @@ func TestPreemptionIsFoundAgainByItsPlace(t *testing.T) {
 	}
 	added = append(added, "send", "lock", "counter", "lock")
 	after := racySession("step", added...)
+	renamed := racySession("renamed", added...)
+
+	config := sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: 40, Faults: "client.switch=0.7,others=0"}}
+	var file *replay.File
+	seedtest.Find(t, 1000, "shows a race that is not found again by chance", func(seed uint64) bool {
+		file, _, _ = replay.Record(before, seed, config)
+		file.Locate(before)
+		if !file.Fails() {
+			return false
+		}
+		// Fuzzed run 3 is the first that ignores the callers. The runs before it can hit the race only by chance.
+		why := renamed.Replay(file, false).Why
+		return why != "" && !strings.Contains(why, "fuzzed run 1 ") && !strings.Contains(why, "fuzzed run 2 ")
+	})
+	require.Regexp(t, `\npreemption \d+ sync lock in step 1 1\ndraws\n`, string(file.Text()))
+	file, err := replay.Parse(file.Text())
+	require.NoError(t, err)
+
 	r := after.Replay(file, false)
 	require.Equal(t, sweep.StillFails, r.State)
 	require.Equal(t, "its own run passes, but fuzzed run 1 does not", r.Why)
@@ -87,7 +97,7 @@ func TestPreemptionIsFoundAgainByItsPlace(t *testing.T) {
 	require.NoError(t, diverged, "the run that was found is an ordinary recording")
 	require.True(t, file.Expects(again))
 
-	r = racySession("renamed", added...).Replay(file, false)
+	r = renamed.Replay(file, false)
 	require.Equal(t, sweep.StillFails, r.State)
 	require.Equal(t, file.Step, r.Result.Step)
 

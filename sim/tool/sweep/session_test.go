@@ -12,23 +12,30 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/sweep"
 )
 
-// failing records a run of more than 20 steps that fails on s.
-func failing(t *testing.T, s *sweep.Session) *replay.File {
-	for seed := range uint64(100) {
-		file, res, err := replay.Record(s, seed, sim.Config{Spec: sim.Spec{Scenario: "capacity"}})
-		require.NoError(t, err)
-		if res.Verdict == sim.Violation && res.Step > 20 {
-			return file
-		}
-	}
-	t.Fatal("no seed fails")
-	return nil
+// record returns the recording and the result of one seed.
+func record(t *testing.T, s *sweep.Session, seed uint64, spec sim.Spec) (*replay.File, sim.Result) {
+	file, res, err := replay.Record(s, seed, sim.Config{Spec: spec})
+	require.NoError(t, err)
+	return file, res
+}
+
+// contended makes an acquire time out in most runs, which exposes the buggy core.
+var contended = sim.Spec{Scenario: "capacity", Callers: 8, Keys: 1, Ops: 64}
+
+// failing records a run that fails on s, late enough to leave something to shrink.
+func failing(t *testing.T, s *sweep.Session) (file *replay.File) {
+	seedtest.Find(t, 1000, "fails after step 100", func(seed uint64) bool {
+		file, _ = record(t, s, seed, contended)
+		return file.Verdict == sim.Violation && file.Step > 100
+	})
+	return file
 }
 
 // frugal returns a session that spends few steps on shrinking and on fuzzed runs.
@@ -58,31 +65,26 @@ func TestFailureIsShrunkAndExplained(t *testing.T) {
 
 func TestShrinkRejectsPassingRun(t *testing.T) {
 	s := sweep.NewSession(nil)
-	file, _, err := replay.Record(s, 1, sim.Config{})
-	require.NoError(t, err)
-	_, _, err = s.Shrink(context.Background(), file)
+	file, _ := record(t, s, 1, contended)
+	_, _, err := s.Shrink(context.Background(), file)
 	require.EqualError(t, err, "the run passes, so there is nothing to shrink")
 }
 
 func TestReplayStates(t *testing.T) {
 	correct, buggy := frugal(core.Default), frugal(buggy)
 	bad := failing(t, buggy)
-	good, _, err := replay.Record(correct, bad.Seed, sim.Config{Spec: sim.Spec{Scenario: bad.Scenario}})
-	require.NoError(t, err)
+	good, _ := record(t, correct, bad.Seed, contended)
 	require.Equal(t, sweep.StillFails, buggy.Replay(bad, false).State)
 	require.Equal(t, sweep.NotReproduced, correct.Replay(bad, false).State)
 	require.Equal(t, sweep.Passes, correct.Replay(good, false).State)
 	require.Equal(t, sweep.FailsDifferently, buggy.Replay(good, false).State)
 
-	for seed := uint64(0); ; seed++ {
-		file, res, err := replay.Record(correct, seed, sim.Config{Spec: sim.Spec{Scenario: "token-from-backup"}})
-		require.NoError(t, err)
-		if res.Verdict == sim.Assumption {
-			state := correct.Replay(file, false).State
-			require.Equal(t, sweep.Passes, state, "the scenario breaks this assumption on purpose")
-			break
-		}
-	}
+	var file *replay.File
+	seedtest.Find(t, 1000, "breaks an assumption", func(seed uint64) bool {
+		file, _ = record(t, correct, seed, sim.Spec{Scenario: "token-from-backup"})
+		return file.Verdict == sim.Assumption
+	})
+	require.Equal(t, sweep.Passes, correct.Replay(file, false).State, "the scenario breaks this assumption on purpose")
 
 	other := *bad
 	other.Symptom = "another one"
@@ -94,15 +96,12 @@ func TestFuzzedRunsFindBugThatHasMoved(t *testing.T) {
 	// A run leaves such a recording after one draw. With zeros for the rest, the callers stop after their first calls.
 	// Those can still meet the bug, and so can a recovery phase, so not every failing seed will do.
 	var file *replay.File
-	for seed, moved := uint64(0), false; !moved; seed++ {
-		require.Less(t, seed, uint64(100), "the bug moves in no seed")
-		recorded, res, err := replay.Record(buggy, seed, sim.Config{Spec: sim.Spec{Scenario: "capacity"}})
-		require.NoError(t, err)
-		file = recorded
+	seedtest.Find(t, 1000, "fails, but passes once its recording is cut", func(seed uint64) bool {
+		file, _ = record(t, buggy, seed, contended)
 		file.Draws = append(file.Draws[:choice.ScenarioDraws(file.Draws)], choice.Draw{})
 		_, own, _ := file.Replay(buggy, sim.Config{})
-		moved = res.Verdict == sim.Violation && own.Verdict == sim.Pass
-	}
+		return file.Verdict == sim.Violation && own.Verdict == sim.Pass
+	})
 
 	r := buggy.Replay(file, false)
 	require.Equal(t, sweep.StillFails, r.State)
@@ -137,9 +136,10 @@ func TestSeedThatPassesIsNotFixed(t *testing.T) {
 	require.Equal(t, sweep.NotReproduced, correct.Replay(file, false).State)
 
 	// On another build the seed names another run. Here that is imitated with another seed, which passes.
-	for res := (sim.Result{}); res.Verdict != sim.Pass; _, res, _ = file.Replay(buggy, sim.Config{}) {
-		file.Seed++
-	}
+	file.Seed = seedtest.Find(t, 1000, "passes despite the bug", func(seed uint64) bool {
+		_, res := record(t, buggy, seed, contended)
+		return res.Verdict == sim.Pass
+	})
 	require.Equal(t, sweep.StillFails, buggy.Replay(file, false).State)
 }
 
@@ -180,8 +180,7 @@ func TestSessionsOfOtherClients(t *testing.T) {
 	ours, theirs := sweep.NewSession(nil), sweep.NewSession(&guest)
 	require.NotEqual(t, ours.Build(), theirs.Build())
 
-	file, _, err := replay.Record(theirs, 1, sim.Config{})
-	require.NoError(t, err)
+	file, _ := record(t, theirs, 1, contended)
 	require.Contains(t, string(file.Text()), "\nclient ./guest\n")
 	require.Equal(t, sweep.Passes, theirs.Replay(file, false).State)
 	require.Equal(t, sweep.Unreadable, ours.Replay(file, false).State)

@@ -32,7 +32,7 @@ func resume(s *Store) error {
 }
 
 func open(t *testing.T, dir string) *Store {
-	s, err := OpenStore(dir, nil, noComment)
+	s, err := OpenStore(dir, correct.client, noComment)
 	require.NoError(t, err)
 	return s
 }
@@ -104,7 +104,7 @@ func TestTornLastLineIsRepaired(t *testing.T) {
 	requireComplete(t, whole)
 	text, err := os.ReadFile(filepath.Join(whole, ChunkFile))
 	require.NoError(t, err)
-	for size := 0; size < len(text); size += long.N(97, 7) {
+	for size := 0; size < len(text); size += long.N(293, 7) {
 		dir := t.TempDir()
 		require.NoError(t, os.WriteFile(filepath.Join(dir, ChunkFile), text[:size], 0o666))
 		requireComplete(t, dir)

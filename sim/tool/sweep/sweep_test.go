@@ -32,7 +32,7 @@ func run(o sweep.Options) (total *sweep.Chunk, chunks []sweep.Chunk) {
 func TestSumIsIndependentOfOrder(t *testing.T) {
 	seeds := long.N[uint64](100, 300)
 	o := sweep.Options{
-		Spec: sim.Spec{Scenario: "lease-edge", Ops: long.N(16, 0)}, Seeds: sweep.Range{From: 4000, To: 4000 + seeds},
+		Spec: sim.Spec{Scenario: "lease-edge", Ops: long.N(4, 64)}, Seeds: sweep.Range{From: 4000, To: 4000 + seeds},
 		Workers: 1, Adapter: buggy,
 	}
 	one, chunks := run(o)
@@ -61,7 +61,7 @@ func TestSumIsIndependentOfOrder(t *testing.T) {
 }
 
 func TestUntilFailureStopsAtTheLowestFailingSeed(t *testing.T) {
-	short := sim.Spec{Scenario: "calm", Ops: 4}
+	short := sim.Spec{Scenario: "calm", Ops: 4} // About one seed in ten fails.
 	o := sweep.Options{Spec: short, Seeds: sweep.Range{To: 200}, Workers: 1, Adapter: buggy}
 	all, _ := run(o)
 	require.Greater(t, all.Failed(), uint64(1))

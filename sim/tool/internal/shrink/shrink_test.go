@@ -8,6 +8,7 @@ import (
 
 	"ticketing/model/fault"
 	"ticketing/sim/engine/choice"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/internal/shrink"
 )
 
@@ -36,17 +37,24 @@ func toy(src choice.Source, stepsMax int64) shrink.Outcome {
 	return shrink.Outcome{Steps: steps}
 }
 
-// record returns the draws of a failing run of toy.
-func record(t *testing.T, seed uint64) []choice.Draw {
-	for ; ; seed += 1000 {
-		var src choice.Seeded
-		src.Reset(seed)
-		r := choice.Recorder{Source: &src}
-		if toy(&r, 1<<60).Fails {
-			return r.Draws
-		}
-		require.Less(t, seed, uint64(100_000))
-	}
+// record runs one seed, and returns its draws and its outcome.
+func record(run func(choice.Source, int64) shrink.Outcome, seed uint64) ([]choice.Draw, shrink.Outcome) {
+	var src choice.Seeded
+	src.Reset(seed)
+	r := choice.Recorder{Source: &src}
+	outcome := run(&r, 1<<60)
+	return r.Draws, outcome
+}
+
+// failingToy returns the draws of a failing run of toy. Each sample has its own range of seeds.
+func failingToy(t *testing.T, sample uint64) (draws []choice.Draw) {
+	const seeds = 100
+	seedtest.Find(t, seeds, "fails after step 10", func(seed uint64) bool {
+		var o shrink.Outcome
+		draws, o = record(toy, sample*seeds+seed)
+		return o.Fails && o.Steps > 10
+	})
+	return draws
 }
 
 func TestShrinkFindsTheShortest(t *testing.T) {
@@ -55,12 +63,12 @@ func TestShrinkFindsTheShortest(t *testing.T) {
 		{Name: "toy.step", N: 4, Value: 3}, {Name: "toy.fault", N: 2, Value: 1}, {Name: "toy.level", N: 6, Value: 3},
 		{Name: "toy.step", N: 4, Value: 3}, {Name: "toy.fault", N: 2, Value: 1}, {Name: "toy.level", N: 6, Value: 3},
 	}
-	for seed := range uint64(50) {
-		draws := record(t, seed)
+	for sample := range uint64(50) {
+		draws := failingToy(t, sample)
 		before := append([]choice.Draw(nil), draws...)
 		got, err := shrink.Shrink(draws, toy, shrink.Options{})
 		require.NoError(t, err)
-		require.Equal(t, want, got.Draws, "seed %d", seed)
+		require.Equal(t, want, got.Draws, "sample %d", sample)
 		require.Equal(t, int64(2), got.Steps)
 		require.True(t, got.Minimal)
 		require.Equal(t, before, draws, "the input must not be modified")
@@ -70,7 +78,7 @@ func TestShrinkFindsTheShortest(t *testing.T) {
 // The result replays without divergence, even if the search was stopped early.
 func TestResultReplaysExactly(t *testing.T) {
 	for runs := 1; runs < 60; runs++ {
-		got, err := shrink.Shrink(record(t, 7), toy, shrink.Options{Steps: int64(runs)})
+		got, err := shrink.Shrink(failingToy(t, 0), toy, shrink.Options{Steps: int64(runs)})
 		require.NoError(t, err)
 		var r choice.Replay
 		r.Reset(got.Draws)
@@ -81,15 +89,15 @@ func TestResultReplaysExactly(t *testing.T) {
 }
 
 func TestShrinkIsDeterministic(t *testing.T) {
-	a, err := shrink.Shrink(record(t, 3), toy, shrink.Options{})
+	a, err := shrink.Shrink(failingToy(t, 0), toy, shrink.Options{})
 	require.NoError(t, err)
-	b, err := shrink.Shrink(record(t, 3), toy, shrink.Options{})
+	b, err := shrink.Shrink(failingToy(t, 0), toy, shrink.Options{})
 	require.NoError(t, err)
 	require.Equal(t, a, b)
 }
 
 func TestBoundsEndTheSearch(t *testing.T) {
-	draws := record(t, 11)
+	draws := failingToy(t, 0)
 	total := int64(0)
 	got, err := shrink.Shrink(draws, func(src choice.Source, stepsMax int64) shrink.Outcome {
 		require.Less(t, total, int64(100))
@@ -132,19 +140,16 @@ func lottery(src choice.Source, stepsMax int64) shrink.Outcome {
 
 // Random restarts find a shorter failure where edits cannot.
 func TestRestartEscapesLocalMinimum(t *testing.T) {
-	for seed := uint64(0); ; seed++ {
-		var src choice.Seeded
-		src.Reset(seed)
-		r := choice.Recorder{Source: &src}
-		if o := lottery(&r, 1<<60); !o.Fails || o.Steps < 40 {
-			continue
-		}
-		got, err := shrink.Shrink(r.Draws, lottery, shrink.Options{})
-		require.NoError(t, err)
-		require.Equal(t, int64(10), got.Steps)
-		require.True(t, got.Minimal)
-		return
-	}
+	var draws []choice.Draw
+	seedtest.Find(t, 1_000_000, "fails in step 40", func(seed uint64) bool {
+		var o shrink.Outcome
+		draws, o = record(lottery, seed)
+		return o.Fails && o.Steps == 40
+	})
+	got, err := shrink.Shrink(draws, lottery, shrink.Options{})
+	require.NoError(t, err)
+	require.Equal(t, int64(10), got.Steps)
+	require.True(t, got.Minimal)
 }
 
 // faulty runs for up to 1,000 steps. It fails at its first forged reply, after a reset and a stall, or at its tenth

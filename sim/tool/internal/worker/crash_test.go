@@ -63,8 +63,10 @@ func (s *stranger) Deadline() trace.Time {
 
 func (s *stranger) Orphans(func(string, uint64)) { s.enter("Orphans") }
 
+var shortRun = sim.Spec{Scenario: "calm", Ops: 32}
+
 // observed calls every method of a stranger.
-var observed = sim.Config{Event: func(*trace.Event) {}}
+var observed = sim.Config{Spec: shortRun, Event: func(*trace.Event) {}}
 
 func TestPanicInAnyClientIsAViolation(t *testing.T) {
 	for _, method := range []string{"New", "Start", "Step", "Deadline", "Orphans"} {
@@ -123,7 +125,7 @@ func TestHangInOrphansEnds(t *testing.T) {
 // A build with -cover writes its counters when it exits, which a process that is killed never does.
 func TestCloseLetsTheWorkerExit(t *testing.T) {
 	r := worker.NewRunner(sweep.Isolate(core.Default, "-test.run=^"+t.Name()+"$"))
-	_, err := r.Run(1, sim.Config{})
+	_, err := r.Run(1, sim.Config{Spec: shortRun})
 	require.NoError(t, err)
 	process := r.Command()
 	require.NoError(t, r.Close())
@@ -132,12 +134,14 @@ func TestCloseLetsTheWorkerExit(t *testing.T) {
 
 // A user needs the step of a panic in the simulator or a check to stop a debugger there.
 func TestPanicOutsideClientNamesItsStep(t *testing.T) {
-	res, err := worker.NewRunner(core.Default).Run(1, sim.Config{Event: func(e *trace.Event) {
-		if e.Step == 20 {
+	var step int64
+	res, err := worker.NewRunner(core.Default).Run(1, sim.Config{Spec: shortRun, Event: func(e *trace.Event) {
+		if e.Kind == trace.LockGranted {
+			step = e.Step
 			panic("simulator bug")
 		}
 	}})
 	require.NoError(t, err)
 	require.Equal(t, sim.InternalError, res.Verdict)
-	require.EqualValues(t, 20, res.Step)
+	require.Equal(t, step, res.Step)
 }

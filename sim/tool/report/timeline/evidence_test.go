@@ -15,6 +15,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -54,13 +55,14 @@ func TestEvidence(t *testing.T) {
 		}
 		run := sim.NewRunner(core.New(newCore))
 		found := 0
-		for seed := range long.N[uint64](50, 200) {
+		wanted := long.N(3, 30)
+		seedtest.Find(t, 10_000, "adds enough violations of "+c.property, func(seed uint64) bool {
 			r := NewRecorder(nil)
-			res, err := run.Run(seed, r.Config(sim.Config{Spec: sim.Spec{Scenario: "swarm"}}))
+			res, err := run.Run(seed, r.Config(sim.Config{Spec: sim.Spec{Scenario: "swarm", Ops: 40}}))
 			require.NoError(t, err)
 			s := r.Timeline(&res)
 			if s.Run.Property != c.property {
-				continue
+				return false
 			}
 			found++
 			events := s.Select(func(e *Event) bool { return e.N > 0 })
@@ -77,8 +79,8 @@ func TestEvidence(t *testing.T) {
 			for _, kind := range []string{"acquire-called", "dial-started", "conn-opened", "frame-written"} {
 				require.True(t, causal[kind], "seed %d: %s", seed, kind)
 			}
-		}
-		require.Greater(t, found, long.N(0, 5), c.property)
+			return found == wanted
+		})
 	}
 }
 
@@ -215,23 +217,22 @@ func TestCausesOfHeldReply(t *testing.T) {
 func TestEvidenceOfUnrequestedRelease(t *testing.T) {
 	run := sim.NewRunner(core.New(demuxtest.NewReleasingGrants))
 	config := sim.Config{Spec: sim.Spec{Scenario: "calm", Checks: spec.CheckLinearizability, Ops: 20}}
-	for seed := range uint64(1000) {
-		r := NewRecorder(nil)
-		res, err := run.Run(seed, r.Config(config))
+	var r *Recorder
+	var res sim.Result
+	seedtest.Find(t, 1000, "has two holders", func(seed uint64) bool {
+		var err error
+		r = NewRecorder(nil)
+		res, err = run.Run(seed, r.Config(config))
 		require.NoError(t, err)
-		if res.Property != checker.Overlap {
-			continue
-		}
+		return res.Property == checker.Overlap
+	})
 
-		evidence := r.Timeline(&res).Evidence
-		var kinds []string
-		for _, e := range evidence[:3] {
-			kinds = append(kinds, r.event(e.Event).Kind)
-		}
-		require.ElementsMatch(t, []string{"outcome-reached", "frame-written", "outcome-reached"}, kinds)
-		require.Equal(t, res.Step, r.event(evidence[2].Event).Step)
-		require.Contains(t, evidence[3].Text, "unrequested release")
-		return
+	evidence := r.Timeline(&res).Evidence
+	var kinds []string
+	for _, e := range evidence[:3] {
+		kinds = append(kinds, r.event(e.Event).Kind)
 	}
-	require.Fail(t, "no seed had two holders")
+	require.ElementsMatch(t, []string{"outcome-reached", "frame-written", "outcome-reached"}, kinds)
+	require.Equal(t, res.Step, r.event(evidence[2].Event).Step)
+	require.Contains(t, evidence[3].Text, "unrequested release")
 }

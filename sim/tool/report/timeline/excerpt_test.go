@@ -15,6 +15,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 )
@@ -56,13 +57,12 @@ func firstFailure(t *testing.T, c editingCore, spec sim.Spec) *Timeline {
 		c.Core, err = demux.New(o)
 		return c, err
 	}))
-	for seed := range uint64(100) {
-		if s := record(t, run, sim.Config{Spec: spec}, seed); s.Run.Verdict == "violation" {
-			return s
-		}
-	}
-	t.Fatal("no seed fails")
-	return nil
+	var s *Timeline
+	seedtest.Find(t, 1000, "fails", func(seed uint64) bool {
+		s = record(t, run, sim.Config{Spec: spec}, seed)
+		return s.Run.Verdict == "violation"
+	})
+	return s
 }
 
 func excerptOf(s *Timeline) string {
@@ -110,7 +110,11 @@ func TestFrameThatMatchesNoCall(t *testing.T) {
 			*m = wire.Message{Op: wire.OpRelease, Key: m.Key, Token: 1 << 40}
 		}),
 	} {
-		s := firstFailure(t, editingCore{request: edit}, sim.Spec{Scenario: "calm", Clients: 3})
+		spec := sim.Spec{Scenario: "calm", Clients: 3, Callers: 4}
+		if strings.Contains(want, "incomplete") {
+			spec.Callers = 1 // A second caller's frame could supply the missing line feed.
+		}
+		s := firstFailure(t, editingCore{request: edit}, spec)
 		require.Regexp(t, want, fmt.Sprint(s.Evidence))
 		excerpt := s.Select(func(e *Event) bool { return e.Causal && e.Client != "" })
 		for _, e := range excerpt {

@@ -8,10 +8,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/fault"
 	"ticketing/sim"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 )
 
 func record(t *testing.T, run *sim.Runner, c sim.Config, seed uint64) *Timeline {
@@ -33,8 +35,8 @@ func TestTimelinesAreConsistent(t *testing.T) {
 	fates, origins := map[Fate]int{}, map[string]int{}
 	for i := range scenario.All {
 		for seed := range long.N[uint64](2, 20) {
-			spec := sim.Spec{Scenario: scenario.All[i].Name, Ops: 40}
-			if seed == 0 && i%long.N(16, 1) == 0 {
+			spec := sim.Spec{Scenario: scenario.All[i].Name, Ops: long.N(16, 40)}
+			if seed == 0 && i%long.N(len(scenario.All), 1) == 0 {
 				spec.Ops = 1000 // for an excerpt
 			}
 			if seed == 1 {
@@ -81,7 +83,11 @@ func TestTimelinesAreConsistent(t *testing.T) {
 
 func TestPartitionNamesItsEnds(t *testing.T) {
 	spec := sim.Spec{Scenario: "swarm", Nodes: 1, Clients: 1, Ops: 40, Faults: "nemesis.partition=1,others=0"}
-	s := record(t, sim.NewRunner(nil), sim.Config{Spec: spec}, 1)
+	var s *Timeline
+	seedtest.Find(t, 1000, "has a partition", func(seed uint64) bool {
+		s = record(t, sim.NewRunner(nil), sim.Config{Spec: spec}, seed)
+		return slices.ContainsFunc(s.Events, func(e Event) bool { return e.raw.Fault == fault.Partition })
+	})
 	var text strings.Builder
 	s.WriteText(&text, slices.Values(s.Select(func(e *Event) bool { return e.N > 0 })))
 	require.Regexp(t, `(?s)holds back what (client 0 sends to node 0|node 0 sends to client 0).*the partition ends`,
