@@ -45,7 +45,9 @@ func inBubble(t *testing.T, change func(o *client.Options),
 		s := clienttest.New(clienttest.Options{Nodes: 3, Secret: "secret"})
 		t.Cleanup(s.Close)
 		o := s.ClientOptions()
-		o.Grace, o.ReplyStall = 500*time.Millisecond, 3*time.Second
+		// The tests rely on these timeouts, whatever the defaults are.
+		o.Grace, o.ReplyStall, o.WriteStall = 500*time.Millisecond, 3*time.Second, 5*time.Second
+		o.DialTimeout, o.ConnectTimeout, o.CloseGrace = 2*time.Second, 10*time.Second, time.Second
 		if change != nil {
 			change(&o)
 		}
@@ -243,9 +245,10 @@ func TestInvalidOptions(t *testing.T) {
 		"MaxAcquires is -1, not in 1..1048576":                   {Addrs: a, MaxAcquires: -1},
 		"Grace is 2h0m0s, not in 1ms..1h":                        {Addrs: a, Grace: 2 * time.Hour},
 		`Addrs[0] is "", not 1 to 191 bytes of UTF-8 without LF`: {Addrs: []string{""}, Dial: clienttest.DialTCP},
-		"ReplyStallMax is 1s, not in 2s..1h":                     {Addrs: a, ReplyStallMax: time.Second},
-		"DialTimeoutMax is 1s, not in 2s..1h":                    {Addrs: a, DialTimeoutMax: time.Second},
 		"ConnectTimeout is -1ns, not in 1ms..1h":                 {Addrs: a, ConnectTimeout: -1},
+
+		"ReplyStallMax is 1s, not in 2s..1h":  {Addrs: a, ReplyStall: 2 * time.Second, ReplyStallMax: time.Second},
+		"DialTimeoutMax is 1s, not in 2s..1h": {Addrs: a, DialTimeout: 2 * time.Second, DialTimeoutMax: time.Second},
 	} {
 		_, err := client.New(o)
 		require.EqualError(t, err, "client: Options."+text)
@@ -406,7 +409,8 @@ func TestConcurrentReleasesAgree(t *testing.T) {
 
 // Simultaneous releases of held grants all succeed, even beyond MaxReleases (rule own-capacity).
 func TestAllHoldersRelease(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+	limits := func(o *client.Options) { o.MaxReleases, o.MaxHeld = 1000, 4000 }
+	inBubble(t, limits, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		grants := make([]*client.Grant, 3000)
 		for i := range grants {
 			grants[i] = acquire(t, c, strconv.Itoa(i))

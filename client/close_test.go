@@ -18,9 +18,6 @@ import (
 	"ticketing/client/clienttest"
 )
 
-// closeGrace is the default of Options.CloseGrace.
-const closeGrace = time.Second
-
 // closeSoon calls Close in the background, and returns when it has begun. The channel gets its result.
 func closeSoon(c *client.Client) <-chan error {
 	closed := make(chan error, 1)
@@ -69,8 +66,9 @@ var waysToDo = map[string]func(*client.Client, context.Context, string, client.A
 
 // Close lets the release through, and returns as soon as that is done (rule shut-down).
 func TestCloseWaitsForDo(t *testing.T) {
+	grace := defaults.CloseGrace
 	for way, do := range waysToDo {
-		for _, work := range []time.Duration{0, 10 * time.Millisecond, closeGrace / 2, closeGrace - time.Millisecond} {
+		for _, work := range []time.Duration{0, 10 * time.Millisecond, grace / 2, grace - time.Millisecond} {
 			withDefaults(t, 3, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 				began := time.Now()
 				var closed <-chan error
@@ -99,7 +97,7 @@ func TestCloseConnectsForDo(t *testing.T) {
 		ending, _ := c.Do(background, "key", minute, func(context.Context, *client.Grant) error {
 			closed = closeSoon(c)
 			s.SetLeader(2)
-			time.Sleep(closeGrace / 2)
+			time.Sleep(defaults.CloseGrace / 2)
 			return nil
 		})
 		require.Equal(t, client.Released, ending)
@@ -116,7 +114,7 @@ func TestCloseReportsDoThatTakesTooLong(t *testing.T) {
 				require.ErrorIs(t, err, client.ErrUnreleased)
 				require.EqualError(t, err, "client: close: a release did not finish, so its lock may be held until "+
 					"its lease ends (1 in all): the function of a Do did not return within Options.CloseGrace")
-				require.Equal(t, closeGrace, time.Since(began))
+				require.Equal(t, defaults.CloseGrace, time.Since(began))
 				return nil
 			})
 			require.NoError(t, err)
@@ -245,7 +243,7 @@ func TestCloseWaitsForDoAfterFailedRelease(t *testing.T) {
 				require.Error(t, err)
 
 				s.SetLeader(0)
-				time.Sleep(5 * time.Second) // The back-off runs out.
+				time.Sleep(2 * defaults.Backoff.NoLeader.Cap) // The back-off runs out.
 				if !closeFirst {
 					closed = closeSoon(c)
 				}

@@ -13,7 +13,19 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/clienttest"
+	"ticketing/client/demux"
 )
+
+// defaults holds the default options. Tests derive their bounds from it instead of repeating its values.
+var defaults, _ = demux.Options{}.WithDefaults() // The only error is that it has no address.
+
+// backoffs returns the most time that the back-offs after n consecutive failures can take.
+func backoffs(b demux.Backoff, n int) (total time.Duration) {
+	for i := range n {
+		total += max(min(b.Base<<i, b.Cap), defaults.DialSpacing)
+	}
+	return total
+}
 
 // withDefaults runs test in a synctest bubble, with a new client that has the default options.
 func withDefaults(t *testing.T, nodes int, test func(t *testing.T, s *clienttest.Server, c *client.Client)) {
@@ -132,21 +144,20 @@ func TestDefaultsShortDeadlinePasses(t *testing.T) {
 // Every pending acquire can miss its deadline, and all the late grants can arrive at once (rule lane).
 func TestDefaultsBurstOfLateGrants(t *testing.T) {
 	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
-		const maxAcquires = 1024
 		acquire(t, c, "connect")
 		s.Network.HoldReplies(true)
 
 		ctx := timeout(t, 400*time.Millisecond)
 		var callers sync.WaitGroup
-		for i := range maxAcquires {
+		for i := range defaults.MaxAcquires {
 			callers.Go(func() { c.Acquire(ctx, fmt.Sprint(i), minute) })
 		}
 		callers.Wait()
-		require.EqualValues(t, maxAcquires, c.Stats().Indeterminate)
+		require.EqualValues(t, defaults.MaxAcquires, c.Stats().Indeterminate)
 
 		s.Network.HoldReplies(false)
 		time.Sleep(time.Second)
-		require.EqualValues(t, maxAcquires, s.Status().Released)
+		require.EqualValues(t, defaults.MaxAcquires, s.Status().Released)
 	})
 }
 
@@ -171,15 +182,15 @@ func TestDefaultsConnectTimeout(t *testing.T) {
 		s.Close()
 		synctest.Wait()
 
-		for wait, want := range map[time.Duration]time.Duration{0: 10 * time.Second, time.Minute: time.Minute} {
+		for _, wait := range []time.Duration{0, defaults.ConnectTimeout.Round(time.Second) + time.Minute} {
 			began := time.Now()
 			require.ErrorIs(t, try(c, wait), client.ErrNotSent)
-			require.Equal(t, want, time.Since(began))
+			require.Equal(t, max(wait, defaults.ConnectTimeout), time.Since(began))
 		}
 
 		began := time.Now()
 		_, err := g.Release(background)
 		require.ErrorIs(t, err, client.ErrNotSent)
-		require.Equal(t, 10*time.Second, time.Since(began))
+		require.Equal(t, defaults.ConnectTimeout, time.Since(began))
 	})
 }

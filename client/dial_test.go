@@ -92,24 +92,25 @@ func logWarnings(o *client.Options) *strings.Builder {
 
 func TestConnectsByName(t *testing.T) {
 	const ms = time.Millisecond
+	limit := defaults.DialTimeout // It doubles after each dial that times out.
 	for name, tc := range map[string]struct {
 		network fakeNetwork
-		within  time.Duration
+		within  time.Duration // not counting the back-offs
 		dials   uint64
 	}{
-		"a quick lookup":              {fakeNetwork{lookup: time.Second, hosts: []host{healthy}}, time.Second, 1},
-		"a lookup beyond DialTimeout": {fakeNetwork{lookup: 2500 * ms, hosts: []host{healthy}}, 4550 * ms, 2},
-		"a lookup of ten seconds":     {fakeNetwork{lookup: 10_000 * ms, hosts: []host{healthy}}, 25_000 * ms, 4},
+		"a quick lookup":              {fakeNetwork{lookup: limit / 2, hosts: []host{healthy}}, limit / 2, 1},
+		"a lookup beyond DialTimeout": {fakeNetwork{lookup: limit + ms, hosts: []host{healthy}}, 2*limit + ms, 2},
+		"a very slow lookup":          {fakeNetwork{lookup: 5 * limit, hosts: []host{healthy}}, 12 * limit, 4},
 		"the first address refuses":   {fakeNetwork{hosts: []host{refuses, healthy}}, 0, 1},
 		"the first address is silent": {fakeNetwork{hosts: []host{dropsPackets, healthy}}, 250 * ms, 1},
 		"two addresses are silent":    {fakeNetwork{hosts: []host{dropsPackets, dropsPackets, healthy}}, 500 * ms, 1},
-		"two addresses are frozen":    {fakeNetwork{hosts: []host{frozen, frozen, healthy}}, 6150 * ms, 3},
+		"two addresses are frozen":    {fakeNetwork{hosts: []host{frozen, frozen, healthy}}, 3 * limit, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			byName(t, tc.network, func(t *testing.T, c *client.Client, _ *strings.Builder) {
 				began := time.Now()
 				acquire(t, c, "key")
-				require.LessOrEqual(t, time.Since(began), tc.within)
+				require.LessOrEqual(t, time.Since(began), tc.within+backoffs(defaults.Backoff.Lost, int(tc.dials)-1))
 				require.Equal(t, tc.dials, c.Stats().Dials)
 			})
 		})
@@ -121,7 +122,7 @@ func TestCloseGetsPastSilentAddresses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := clienttest.New(clienttest.Options{})
 		t.Cleanup(s.Close)
-		o := client.Options{Addrs: []string{"locks.test:5225"}}
+		o := client.Options{Addrs: []string{"locks.test:5225"}, CloseGrace: time.Second}
 		o.SetNetwork(&fakeNetwork{server: s, hosts: []host{healthy, dropsPackets, dropsPackets}})
 		c := start(t, o)
 		grant := acquire(t, c, "key")
@@ -195,7 +196,7 @@ func TestEachNewObstacleIsLogged(t *testing.T) {
 		s := clienttest.New(clienttest.Options{})
 		t.Cleanup(s.Close)
 		var n atomic.Pointer[fakeNetwork]
-		o := client.Options{Addrs: []string{"locks.test:5225"}, DialTimeoutMax: 2 * time.Second}
+		o := client.Options{Addrs: []string{"locks.test:5225"}, DialTimeoutMax: defaults.DialTimeout}
 		o.SetNetwork(changingNetwork{&n})
 		warnings := logWarnings(&o)
 		c := start(t, o)

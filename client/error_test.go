@@ -138,7 +138,7 @@ func TestWrongSecret(t *testing.T) {
 	wrong := func(o *client.Options) { o.Secret = "wrong" }
 	inBubble(t, wrong, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		s.SetStall(1, clienttest.AfterChallenge)
-		_, _, err := c.Acquire(timeout(t, 2*time.Second), "ledger", minute)
+		_, _, err := c.Acquire(timeout(t, defaults.Backoff.Auth.Base+time.Millisecond), "ledger", minute)
 		require.EqualError(t, err, notSent+"timed out: node-0:1 says that authentication failed: see Options.Secret")
 		require.ErrorIs(t, err, client.ErrAuthFailed)
 		require.EqualValues(t, 2, c.Stats().Dials)

@@ -74,7 +74,7 @@ func TestSteadyNodeKeepsItsConnection(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			node := &steadyNode{srv: clienttest.New(clienttest.Options{}), cost: cost}
 			t.Cleanup(node.srv.Close)
-			c := start(t, client.Options{Addrs: node.srv.Addrs, Dial: node.dial})
+			c := start(t, client.Options{Addrs: node.srv.Addrs, Dial: node.dial, MaxAcquires: 1000})
 
 			var callers sync.WaitGroup
 			for i := range 1000 {

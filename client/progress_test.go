@@ -17,7 +17,7 @@ import (
 	"ticketing/client/wire"
 )
 
-// These tests follow bug reports about the clients of other lock services. All limits are the defaults.
+// These tests follow bug reports about the clients of other lock services.
 
 // passesCheck returns a node that answers every leader check, and passes the connection to fail after any other write.
 func passesCheck(fail func(net.Conn)) func(net.Conn) {
@@ -68,7 +68,7 @@ func TestLeavesNodeThatCommitsNothing(t *testing.T) {
 func TestBackoffGrowsUntilAReply(t *testing.T) {
 	inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		replaceNode(t, s, passesCheck(disconnect))
-		for began := time.Now(); time.Since(began) < time.Minute; {
+		for began := time.Now(); time.Since(began) < 30*defaults.Backoff.Lost.Cap; {
 			require.ErrorIs(t, try(c, time.Second), client.ErrIndeterminate)
 		}
 		require.Less(t, c.Stats().Dials, uint64(70))
@@ -79,10 +79,12 @@ func TestBackoffGrowsUntilAReply(t *testing.T) {
 func TestLongWaitNoticesFrozenNode(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		acquire(t, c, "ledger")
-		time.AfterFunc(15*time.Second, func() { s.SetStall(0, clienttest.AfterHandshake) })
+		o := c.CoreOptions("")
+		silence := o.Heartbeat + o.Grace
+		time.AfterFunc(silence*3/2, func() { s.SetStall(0, clienttest.AfterHandshake) })
 		began := time.Now()
 		require.ErrorIs(t, try(c, time.Hour), client.ErrIndeterminate)
-		require.Equal(t, 24500*time.Millisecond, time.Since(began), "the second heartbeat gets no answer")
+		require.Equal(t, 2*silence+o.Grace+o.ReplyStall, time.Since(began), "the second heartbeat gets no answer")
 	})
 }
 
@@ -131,7 +133,7 @@ func TestWrongSecretFailsSoon(t *testing.T) {
 	inBubble(t, change, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		began := time.Now()
 		require.ErrorIs(t, try(c, time.Hour), client.ErrAuthFailed)
-		require.LessOrEqual(t, time.Since(began), 3*time.Second)
+		require.LessOrEqual(t, time.Since(began), backoffs(defaults.Backoff.Auth, 2))
 		require.EqualValues(t, 3, c.Stats().Dials)
 	})
 }

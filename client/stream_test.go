@@ -128,7 +128,7 @@ func TestDrainAfterFailedWrite(t *testing.T) {
 		s.Network.HoldReplies(false)
 		callers.Wait()
 		require.EqualValues(t, 3, c.Stats().Dials)
-		require.Less(t, time.Since(began), 400*time.Millisecond)
+		require.Less(t, time.Since(began), 350*time.Millisecond+defaults.Backoff.Lost.Base)
 	})
 }
 
@@ -189,7 +189,7 @@ func TestSlowClose(t *testing.T) {
 					end(t, s, c)
 					began := time.Now()
 					release(t, acquire(t, c, "key"), client.Released)
-					require.LessOrEqual(t, time.Since(began), 150*time.Millisecond)
+					require.LessOrEqual(t, time.Since(began), 100*time.Millisecond+defaults.Backoff.Lost.Base)
 				}
 			})
 		})

@@ -360,7 +360,7 @@ func TestBadNodes(t *testing.T) {
 					require.LessOrEqual(t, time.Since(began), 3021*time.Millisecond, "ConnectTimeout + 1s + Grace")
 				}
 				require.Greater(t, c.Stats().Dials, uint64(5))
-				require.LessOrEqual(t, c.Stats().Connections, 4)
+				require.LessOrEqual(t, c.Stats().Connections, defaults.MaxClosing)
 				began := time.Now()
 				require.NoError(t, c.Close(context.Background()))
 				require.LessOrEqual(t, time.Since(began), 300*time.Millisecond, "CloseGrace")

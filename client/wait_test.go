@@ -17,10 +17,11 @@ import (
 // longest is the maximum of a wait and of a lease.
 const longest = 65535 * time.Second
 
-// spans goes from a millisecond to the maximum. It is dense where rounding and the default Grace of 1.5 s matter.
+// spans goes from a millisecond to the maximum. It is dense where rounding and the default Grace matter.
 var spans = []time.Duration{
-	time.Millisecond, time.Second, 1001 * time.Millisecond, 2501 * time.Millisecond, 3502 * time.Millisecond,
-	5 * time.Second, time.Minute, 1001 * time.Second, time.Hour, longest,
+	time.Millisecond, time.Second, 1001 * time.Millisecond,
+	defaults.Grace + 1001*time.Millisecond, defaults.Grace + 2002*time.Millisecond,
+	defaults.Grace + 3500*time.Millisecond, time.Minute, 1001 * time.Second, time.Hour, longest,
 }
 
 // waysToAcquire has each method that takes a lock. They return ErrHeld if the wait has expired.
@@ -111,14 +112,13 @@ func TestLongerWaitNeverGivesUpSooner(t *testing.T) {
 // requireWaitUsed requires a call to have lasted for its wait, or for as much of its deadline as the protocol can use.
 // That leaves out the default Grace, a thousandth for drift, and a fraction of a second.
 func requireWaitUsed(t *testing.T, took, wait, deadline time.Duration, name string) {
-	defaults, _ := demux.Options{}.WithDefaults() // The only error is that it has no address.
 	usable := deadline - defaults.Grace - deadline/1000 - time.Second
 	require.GreaterOrEqual(t, took, min(wait, usable), name)
 }
 
 // The tries of a Retry share the wait, and what is left of it is not cut short either.
 func TestLongWaitOutlastsBusyTries(t *testing.T) {
-	for _, deadline := range []time.Duration{5 * time.Second, time.Minute} {
+	for _, deadline := range []time.Duration{defaults.Grace + 3500*time.Millisecond, time.Minute} {
 		for _, wait := range spans[1:] {
 			withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 				require.NoError(t, heldAsError(c.Acquire(background, "key", client.AcquireOptions{Lease: longest})))

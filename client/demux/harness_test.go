@@ -67,13 +67,13 @@ type harness struct {
 	got []string
 }
 
-// newHarness creates a Machine from o, filling in the required options.
+// newHarness creates a Machine from o, filling in the required options and those of WithFixed.
 func newHarness(t *testing.T, o Options) *harness {
 	if o.Addrs == nil {
 		o.Addrs = []string{"n1:1", "n2:1", "n3:1"}
 	}
 	o.Secret = "secret"
-	m, err := New(o)
+	m, err := New(o.WithFixed())
 	require.NoError(t, err)
 	m.SetProbes(new(probe.Counts))
 	return &harness{t: t, m: m, now: 1}

@@ -47,10 +47,13 @@ func documentedDefaults() Options {
 	return o
 }
 
+// This is the only test that asserts the defaults. Others set the options that they rely on, or derive their bounds.
 func TestDefaults(t *testing.T) {
 	got, err := requiredOptions().WithDefaults()
 	require.NoError(t, err)
-	require.Equal(t, documentedDefaults(), got)
+	require.Equal(t, documentedDefaults(), got, "If you changed a default on purpose, update documentedDefaults in "+
+		"client/demux/options_test.go and the field's comment in client/options.go or client/demux/options.go. "+
+		"Then run .ci/regenerate.")
 }
 
 // checkOption sets field, which points into *o, to each value in turn. A valid value must be kept, with all other
@@ -64,7 +67,7 @@ func checkOption[T any](t *testing.T, o *Options, name string, field *T, valid, 
 		*field = v
 		want := *o
 		if name == "MaxAcquires" { // The defaults of three options follow others.
-			want.MaxLane = want.MaxAcquires + 4096
+			want.MaxLane += want.MaxAcquires - defaults.MaxAcquires
 		}
 		want.ReplyStallMax = max(want.ReplyStallMax, want.ReplyStall)
 		want.DialTimeoutMax = max(want.DialTimeoutMax, want.DialTimeout)
@@ -120,8 +123,10 @@ func TestDurationOptions(t *testing.T) {
 		invalid := []time.Duration{-1, least - 1, time.Hour + 1}
 		checkOption(t, &o, name, field, []time.Duration{least, time.Hour}, invalid)
 	}
-	check("ReplyStallMax", &o.ReplyStallMax, 2*time.Second)
-	check("DialTimeoutMax", &o.DialTimeoutMax, 2*time.Second)
+	defaults, err := requiredOptions().WithDefaults()
+	require.NoError(t, err)
+	check("ReplyStallMax", &o.ReplyStallMax, defaults.ReplyStall)
+	check("DialTimeoutMax", &o.DialTimeoutMax, defaults.DialTimeout)
 }
 
 func TestBackoffOptions(t *testing.T) {

@@ -36,8 +36,9 @@ import (
 //	tick
 //	deadline        prints the client's Deadline
 //
-// {x*9} expands to x repeated nine times. Instants are relative to the start of the script. Options have their
-// defaults, except for grace=500ms and reply-stall=3s.
+// {x*9} expands to x repeated nine times. Instants are relative to the start of the script. Scripts do not
+// depend on the client's defaults: unless "new" says otherwise, they have grace=500ms, reply-stall=3s and the options
+// in fixed_test.go.
 //
 // The order of completions is unspecified, so for each input they are printed first, sorted by operation. Dials, writes
 // and closes follow in their original order. A block without effects prints "nothing".
