@@ -80,7 +80,6 @@ func newHarness(t *testing.T, o Options) *harness {
 }
 
 func (h *harness) feed(in Input) {
-	h.t.Helper()
 	for _, e := range h.m.Step(h.now, &in) {
 		h.got = append(h.got, describe(&e))
 	}

@@ -123,20 +123,20 @@ func TestEqualEncodingsBehaveIdentically(t *testing.T) {
 
 // behaviour lists the effects and the next state for each of a list of inputs.
 func behaviour(scratch, m *Machine, now Time) string {
-	out := ""
+	var out []byte
 	try := func(at Time, in Input) {
 		scratch.CopyFrom(m)
 		in.Gen += m.gen
 		effects := scratch.Step(at, &in)
 		wake := min(scratch.Deadline()-at, Never/2)
-		out += fmt.Sprintln(texts(effects, m.gen), wake, string(scratch.AppendState(at, nil)))
+		out = fmt.Appendln(out, texts(effects, m.gen), wake, string(scratch.AppendState(at, nil)))
 	}
 	for _, at := range []Time{now, now + millisecond, min(m.Deadline(), Never/2)} {
 		for _, in := range sampleInputs {
 			try(at, in)
 		}
 	}
-	return out
+	return string(out)
 }
 
 // sampleInputs are tried in every state. Their generations are relative to the newest dial.
