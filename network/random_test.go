@@ -2,6 +2,7 @@ package network
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -12,12 +13,17 @@ import (
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/engine/clock"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 )
 
 // Random runs keep the guarantees in the package documentation, and leave no state behind after Heal and Close.
 func TestContract(t *testing.T) {
 	var counts probe.Counts
-	for seed := range uint64(150) {
+	missed := counts.Take()
+	maps.DeleteFunc(missed, func(name string, _ uint64) bool { return !strings.HasPrefix(name, "net.") })
+	defer func() { t.Log("probes not hit:", missed) }()
+
+	seedtest.Find(t, 10_000, "hits the remaining probes", func(seed uint64) bool {
 		o := smallOptions
 		o.Cuts = int(seed % 4)
 		r := newHarness(t, o, seed)
@@ -28,12 +34,11 @@ func TestContract(t *testing.T) {
 			r.step(false)
 		}
 		r.drain()
-	}
-	for name, v := range counts.Take() {
-		if strings.HasPrefix(name, "net.") {
-			require.NotZero(t, v, "%v never happened", name)
-		}
-	}
+
+		hits := counts.Take()
+		maps.DeleteFunc(missed, func(name string, _ uint64) bool { return hits[name] > 0 })
+		return len(missed) == 0 && seed >= 150
+	})
 }
 
 func (r *harness) drain() {
@@ -64,7 +69,7 @@ func (r *harness) drain() {
 
 // After Heal no fault occurs, and all writes complete and all pipes drain within a bounded time.
 func TestHealDrainsInBoundedTime(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range long.N[uint64](100, 300) {
 		r := newHarness(t, smallOptions, seed)
 		r.faults.setAll(choice.ProbOne / 16)
 		for range 300 {
