@@ -17,6 +17,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/clienttest"
+	"ticketing/sim/simtest/long"
 )
 
 // issue returns a self-signed certificate for name, and adds it to trusted.
@@ -94,7 +95,7 @@ func TestLeadersCertificateIsNamed(t *testing.T) {
 			warnings := logWarnings(&o)
 			c := start(t, o)
 
-			for range 40 {
+			for range long.N(15, 40) {
 				err := try(c, time.Second)
 				require.ErrorContains(t, err, "cannot connect to node0:5225: tls: failed to verify certificate")
 				require.NotErrorIs(t, err, client.ErrNoLeader)

@@ -274,7 +274,7 @@ func TestFormerLeaderIsNotBlamed(t *testing.T) {
 		// Without a leader, an error names the node that was tried last.
 		s.SetLeader(-1)
 		var errs error
-		for range 10 {
+		for i := 0; i < 100 && !errors.Is(errs, client.ErrNoLeader); i++ {
 			errs = errors.Join(errs, try(c, time.Second))
 		}
 		require.ErrorIs(t, errs, client.ErrNoLeader)

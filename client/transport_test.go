@@ -21,6 +21,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/clienttest"
+	"ticketing/sim/simtest/long"
 )
 
 // within returns options with the given wait and a lease of one second.
@@ -358,6 +359,9 @@ func TestBadNodes(t *testing.T) {
 					require.NotContains(t, err.Error(), "secret")
 					require.NotContains(t, err.Error(), digest)
 					require.LessOrEqual(t, time.Since(began), 3021*time.Millisecond, "ConnectTimeout + 1s + Grace")
+					if c.Stats().Dials > long.N[uint64](10, 30) {
+						break // The back-off has reached its cap, so further dials only repeat.
+					}
 				}
 				require.Greater(t, c.Stats().Dials, uint64(5))
 				require.LessOrEqual(t, c.Stats().Connections, defaults.MaxClosing)

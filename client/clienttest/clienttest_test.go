@@ -17,6 +17,7 @@ import (
 	"ticketing/client"
 	"ticketing/client/clienttest"
 	"ticketing/client/wire"
+	"ticketing/sim/simtest/seedtest"
 )
 
 // A rawClient lets a test speak the wire protocol directly.
@@ -325,51 +326,77 @@ func TestScriptedFaults(t *testing.T) {
 	})
 }
 
+// An echoResult describes one write to an echo server, and the first read after it.
+type echoResult struct {
+	written  int
+	writeErr error
+	read     string // "" if the read fails
+	delayed  bool
+}
+
+func echo(t *testing.T, text string, faults clienttest.Faults) (r echoResult) {
+	synctest.Test(t, func(t *testing.T) {
+		network := clienttest.NewNetwork(nil)
+		listener := network.Listen("node:1")
+		go func() {
+			conn, err := listener.Accept()
+			if err == nil {
+				io.Copy(conn, conn)
+				conn.Close()
+			}
+		}()
+		conn, err := network.Dial(context.Background(), "node:1")
+		require.NoError(t, err)
+		network.SetFaults(faults)
+
+		began := time.Now()
+		r.written, r.writeErr = conn.Write([]byte(text))
+		time.AfterFunc(time.Minute, func() { conn.Close() })
+		buf := make([]byte, len(text))
+		n, err := conn.Read(buf)
+		require.Equal(t, n == 0, err != nil, "%+v", faults)
+		r.read = string(buf[:n])
+		r.delayed = err == nil && time.Since(began) > 0
+
+		conn.Close()
+		require.NoError(t, listener.Close())
+	})
+	return r
+}
+
 // Each random fault has its documented effect on a connection to an echo server.
 func TestRandomFaults(t *testing.T) {
 	const text = "0123456789012345678901234567890123456789"
-	for _, c := range []struct {
-		faults  clienttest.Faults
-		writes  error
-		written int
-		reads   string // result of the first read; "" if it fails
-		takes   time.Duration
-	}{
-		{clienttest.Faults{}, nil, len(text), text, 0},
-		{clienttest.Faults{Seed: 1, Split: 1000}, nil, len(text), text[:4], 0},
-		{clienttest.Faults{Seed: 1, DelayMax: time.Second}, nil, len(text), text, 1},
-		{clienttest.Faults{Seed: 1, Reset: 1000}, syscall.ECONNRESET, 0, "", 0},
-		{clienttest.Faults{Seed: 1, ShortWrite: 1000}, syscall.EPIPE, 3, text[:3], 0},
-		{clienttest.Faults{Seed: 1, HalfOpen: 1000}, nil, len(text), "", 0},
-		{clienttest.Faults{Seed: 1, WrongCount: 1000}, syscall.EPIPE, 29, text[:3], 0},
+	for faults, want := range map[clienttest.Faults]echoResult{
+		{}:                      {written: len(text), read: text},
+		{DelayMax: time.Second}: {written: len(text), read: text, delayed: true},
+		{Reset: 1000}:           {writeErr: syscall.ECONNRESET},
+		{HalfOpen: 1000}:        {written: len(text)},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			network := clienttest.NewNetwork(nil)
-			listener := network.Listen("node:1")
-			go func() {
-				conn, err := listener.Accept()
-				if err == nil {
-					io.Copy(conn, conn)
-					conn.Close()
-				}
-			}()
-			conn, err := network.Dial(context.Background(), "node:1")
-			require.NoError(t, err)
-			network.SetFaults(c.faults)
-			began := time.Now()
-			n, err := conn.Write([]byte(text))
-			require.Equal(t, c.writes, err, "%+v", c.faults)
-			require.Equal(t, c.written, n, "%+v", c.faults)
-			time.AfterFunc(time.Minute, func() { conn.Close() })
-			buf := make([]byte, len(text))
-			n, err = conn.Read(buf)
-			require.Equal(t, c.reads, string(buf[:n]), "%+v", c.faults)
-			require.Equal(t, c.reads == "", err != nil, "%+v", c.faults)
-			require.Equal(t, c.takes > 0, err == nil && time.Since(began) > 0, "%+v", c.faults)
-			conn.Close()
-			require.NoError(t, listener.Close())
-		})
+		require.Equal(t, want, echo(t, text, faults), "%+v", faults)
 	}
+
+	// These faults cut the text at a random position, which may be its start or end.
+	var got echoResult
+	cuts := func(faults clienttest.Faults) bool {
+		got = echo(t, text, faults)
+		require.Equal(t, got, echo(t, text, faults), "the seed determines the faults")
+		return 0 < len(got.read) && len(got.read) < len(text)
+	}
+	seedtest.Find(t, 100, "splits a read", func(seed uint64) bool {
+		return cuts(clienttest.Faults{Seed: seed, Split: 1000})
+	})
+	require.Equal(t, echoResult{written: len(text), read: text[:len(got.read)]}, got)
+
+	seedtest.Find(t, 100, "cuts a write short", func(seed uint64) bool {
+		return cuts(clienttest.Faults{Seed: seed, ShortWrite: 1000})
+	})
+	require.Equal(t, echoResult{written: len(got.read), writeErr: syscall.EPIPE, read: text[:len(got.read)]}, got)
+
+	seedtest.Find(t, 100, "miscounts a partial write", func(seed uint64) bool {
+		return cuts(clienttest.Faults{Seed: seed, WrongCount: 1000}) && got.written != len(got.read)
+	})
+	require.Equal(t, echoResult{written: got.written, writeErr: syscall.EPIPE, read: text[:len(got.read)]}, got)
 }
 
 func TestSlowTransport(t *testing.T) {
