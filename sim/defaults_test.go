@@ -12,6 +12,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 )
 
 // durations returns the fields of v, and of the structs in it, that are a time.Duration, by their paths.
@@ -71,13 +72,12 @@ func TestSweepReachesEveryDefaultTimeout(t *testing.T) {
 			return c, nil
 		}))
 
-		differs := false
-		for seed := uint64(0); seed < 10_000 && !differs; seed++ {
+		// About one seed in 600 reaches the rarest timeouts.
+		seedtest.Find(t, 30_000, "reaches the default of "+timeout, func(seed uint64) bool {
 			if int(seed) == len(want) {
 				want = append(want, conduct(t, shipped, seed))
 			}
-			differs = conduct(t, changed, seed) != want[seed]
-		}
-		require.True(t, differs, "no run reaches the default of %s", timeout)
+			return conduct(t, changed, seed) != want[seed]
+		})
 	}
 }
