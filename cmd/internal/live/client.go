@@ -10,6 +10,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/clienttest"
+	"ticketing/client/demux"
 	"ticketing/model"
 	"ticketing/model/history"
 	"ticketing/model/trace"
@@ -66,8 +67,11 @@ func (c *ownClient) acquire(
 
 func (c *ownClient) openCalls() int { return int(c.open.Load()) }
 
-// longestTimeout returns the default for DialTimeoutMax and ReplyStallMax.
-func (c *ownClient) longestTimeout() time.Duration { return 30 * time.Second }
+// longestTimeout returns the longer of the defaults for DialTimeoutMax and ReplyStallMax.
+func (c *ownClient) longestTimeout() time.Duration {
+	o, _ := demux.Options{}.WithDefaults() // The only error is that it has no address.
+	return max(o.DialTimeoutMax, o.ReplyStallMax)
+}
 
 func (c *ownClient) broken() bool { return false }
 

@@ -88,7 +88,7 @@ const (
 	crowdMin    = 3    // Even a client that declares no capacity gets several calls at once, if only to refuse them.
 	crowdMean   = 16   // A larger crowd is so rare that it adds this many calls to the average run.
 	crowdSquare = 4096 // The time of the checks grows with the square of a crowd, so that has a mean too.
-	crowdMax    = 1024 // the default capacity of this module's client
+	crowdMax    = 1024 // A client with more capacity is not filled, because that would take too long.
 
 	// othersCrowdMax is for any other client, which may need a thread and a connection for each call. The simulator
 	// allows a few hundred of those. On wire 0.4, each call also needs a lease of its own that fits in a byte.
