@@ -55,7 +55,7 @@ func All() []checker.Property {
 var sourceOf = map[rule.Kind]string{
 	rule.Basic:     " (The contract of every client.)",
 	rule.Guarantee: " (The contract of every client.)",
-	rule.Policy:    " (The policy of our core.)",
+	rule.Policy:    " (The policy of our core: see client/POLICY.md, and .github/RULES.md for the check.)",
 }
 
 // Find returns the property with the given ID, and whether there is one.

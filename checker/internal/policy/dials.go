@@ -98,7 +98,7 @@ func (k *hint) encode(e *facts.Encoder) {
 	}
 }
 
-// shortest returns the least that jitter leaves of a back-off.
+// shortest returns the least that jitter leaves of a back-off (rule pacing in client/POLICY.md).
 func shortest(v View, backoff trace.Time) trace.Time {
 	if v.Jitter != 0 {
 		return backoff / 2

@@ -23,6 +23,10 @@ func isEndedByClose(v View, call *facts.Call) bool {
 	return v.Shutdown.Called && (!call.Release || call.Start.Running >= v.Shutdown.CalledAt.Running || hasStopped(v))
 }
 
+// closeStall returns how long Close waits for a silent node. It does not call the core's Options.CloseStall, so that a
+// mistake there is caught.
+func closeStall(v View) trace.Time { return v.CloseGrace / 3 }
+
 // silentSince returns since when Close has been waiting for conn to deliver a reply.
 func silentSince(v View, conn *facts.Conn) facts.Moment {
 	return facts.Later(v.Shutdown.CalledAt, facts.Later(conn.DialedAt, conn.HeardAt))
@@ -30,7 +34,7 @@ func silentSince(v View, conn *facts.Conn) facts.Moment {
 
 // mayLeaveSilentNode reports whether Close may give up conn, in order to take a release to another node.
 func mayLeaveSilentNode(v View, conn *facts.Conn, l *lane) bool {
-	if !v.Shutdown.Called || !v.MayHavePassed(silentSince(v, conn), v.CloseStall()) {
+	if !v.Shutdown.Called || !v.MayHavePassed(silentSince(v, conn), closeStall(v)) {
 		return false
 	}
 	inFlight := facts.First(v.Requests, func(req *facts.Request) bool { return req.Release && !req.IsLeaderCheck() })
@@ -116,10 +120,10 @@ func (k *drain) checkTimers(v View) {
 
 	stalled := facts.First(v.Requests, func(req *facts.Request) bool {
 		return req.Release && !req.IsLeaderCheck() && conn != nil && req.Conn == conn.ID &&
-			v.HasPassed(facts.Later(silentSince(v, conn), req.WrittenAt), v.CloseStall())
+			v.HasPassed(facts.Later(silentSince(v, conn), req.WrittenAt), closeStall(v))
 	})
 	if stalled != nil && !conn.Tainted && !hasStopped(v) {
-		failKept(v, rule.ShutDown, &stalled.Frame, "the reply, during Close,", v.CloseStall())
+		failKept(v, rule.ShutDown, &stalled.Frame, "the reply, during Close,", closeStall(v))
 	}
 }
 
