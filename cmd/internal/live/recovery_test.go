@@ -85,7 +85,7 @@ func TestStuckClient(t *testing.T) {
 func TestClientIsNotBlamed(t *testing.T) {
 	inBubble(t, "long back-off", 1, func(t *testing.T, _ *clienttest.Server, o Options) {
 		buggy := &buggyClient{acquires: model.NotSent}
-		time.AfterFunc(30*time.Second, func() { buggy.fixed.Store(true) })
+		time.AfterFunc(new(ownClient).longestTimeout(), func() { buggy.fixed.Store(true) })
 		r, err := recordWith(t.Context(), t, o, buggy)
 		require.NoError(t, err)
 		require.Nil(t, r.Outage)
