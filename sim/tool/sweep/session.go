@@ -51,7 +51,7 @@ const (
 // never sent. A worker process ends when its parent does.
 func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
 	worker.ServeIfWorker(a, cmp.Or(a.StepCPU, defaultStepCPU))
-	go worker.ExecutableHash() // Read the executable now, before a compilation can replace it.
+	go worker.Identity() // If a compilation can replace the executable, read it before that happens.
 	isolated := *a
 	isolated.Worker = append([]string{os.Args[0]}, args...)
 	return &isolated

@@ -30,6 +30,15 @@ var ExecutableHash = sync.OnceValue(func() uint64 {
 	return h.Sum64()
 })
 
+// Identity returns a value that differs between a parent and its worker process if the executable was replaced between
+// their starts. That cannot happen on Linux, which is spared the hash: it would double the cost of starting a process.
+func Identity() uint64 {
+	if runtime.GOOS == "linux" {
+		return 0
+	}
+	return ExecutableHash()
+}
+
 // executable returns a path of the executable of this process.
 func executable() (string, error) {
 	if runtime.GOOS == "linux" {

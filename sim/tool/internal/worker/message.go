@@ -65,7 +65,7 @@ type reply struct {
 	Sum        any // what Batch.Run has returned
 	Result     sim.Result
 	Report     explore.Report
-	Executable uint64 // in the first reply of a process, its [ExecutableHash]
+	Executable uint64 // in the first reply of a process, its [Identity]
 	Err        string // why an exploreJob is invalid
 }
 

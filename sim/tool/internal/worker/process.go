@@ -68,7 +68,7 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 				return outcome{}, fmt.Errorf("%w: %w", ErrProcess, err)
 			}
 			var first reply // A new process sends a reply once it is ready.
-			if first, ready = p.receive(nil); ready && first.Executable != ExecutableHash() {
+			if first, ready = p.receive(nil); ready && first.Executable != Identity() {
 				p.stop()
 				return outcome{}, fmt.Errorf("%w to start: the program has been rebuilt; run it again", ErrProcess)
 			}

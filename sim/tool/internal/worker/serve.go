@@ -52,7 +52,7 @@ func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
 
 	go readJobs(s.jobs)
 	s.watchdog.start()
-	r := reply{Executable: ExecutableHash()} // The first reply tells the parent that the process is ready.
+	r := reply{Executable: Identity()} // The first reply tells the parent that the process is ready.
 	for {
 		s.watchdog.begin(idle)
 		s.sendNow(message{Reply: &r})
