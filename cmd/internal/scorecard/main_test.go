@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/xml"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -10,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux/demuxtest"
-	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/bench"
 	"ticketing/sim/tool/replay"
@@ -22,30 +23,36 @@ import (
 func TestDefectAndItsFix(t *testing.T) {
 	faulty := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
 	faulty.Cost = 100 // so that a sweep repeats each finding only a few times
-	file, _, err := replay.Record(sim.NewRunner(faulty), 2, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
+	runner := sim.NewRunner(faulty)
+	seed := seedtest.Find(t, 1000, "shows the defect", func(seed uint64) bool {
+		res, err := runner.Run(seed, sim.Config{})
+		require.NoError(t, err)
+		return res.Fails()
+	})
+	file, _, err := replay.Record(runner, seed, sim.Config{})
 	require.NoError(t, err)
 	d := &driver{Name: "faulty", Defects: []defect{{Name: "busy", Replay: file}}}
 
-	require.NoError(t, d.sweep(t.Context(), faulty, 10))
-	require.Len(t, d.problems, 1, "nothing is known")
-
-	d.problems = nil
-	require.NoError(t, d.sweep(t.Context(), faulty, d.Sweep.Summary.Scorecard[rule.Values].FirstSeed+1))
+	require.NoError(t, d.sweep(t.Context(), faulty, seed+1))
 	require.EqualValues(t, 1, d.Sweep.Failed())
 	require.Len(t, d.problems, 1, "a single seed is enough")
-	require.NoError(t, d.sweep(t.Context(), faulty, 10))
+
+	d.problems = nil
+	seeds := seed + 10
+	require.NoError(t, d.sweep(t.Context(), faulty, seeds))
+	require.Len(t, d.problems, 1, "nothing is known")
 
 	d.problems = nil
 	d.known = spec.KnownOf(d.Sweep.ViolationIDs()...)
 	d.replayDefects(faulty)
-	require.NoError(t, d.sweep(t.Context(), faulty, 10))
+	require.NoError(t, d.sweep(t.Context(), faulty, seeds))
 	require.Empty(t, d.problems)
 	page, err := render([]*driver{d}, []benchmark{ours, theirs})
 	require.NoError(t, err)
 	require.Contains(t, string(page), "| `values` | **broken** <sub>")
 	require.Equal(t, "held", d.Others())
 	d.Sweep.Violations["panic:exit"] = sweep.Occurrences{Runs: 1}
-	require.Equal(t, "`panic:exit` **broken** <sub>1 of 10</sub>", d.Others())
+	require.Equal(t, fmt.Sprintf("`panic:exit` **broken** <sub>1 of %d</sub>", seeds), d.Others())
 
 	fixed := *core.Default
 	fixed.ShrinkSteps = 10_000 // for few fuzzed runs
