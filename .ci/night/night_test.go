@@ -24,11 +24,24 @@ func newCopy(t *testing.T) string {
 	return repo
 }
 
-// buggyCopy returns a copy of the repository in which the client has the bug of the README.
+// buggyCore makes the core fail in every seed, so that it does not matter how many seeds a timed sweep gets through.
+const buggyCore = `package main
+
+import (
+	"ticketing/client/demux"
+	"ticketing/client/demux/demuxtest"
+	"ticketing/sim/adapter/core"
+)
+
+func init() {
+	core.Default = core.New(demuxtest.New(func(demux.Core, demux.Time, *demux.Input) []demux.Effect { panic("bug") }))
+}
+`
+
+// buggyCopy returns a copy of the repository in which ticketsim tests buggyCore.
 func buggyCopy(t *testing.T) string {
 	repo := newCopy(t)
-	out, err := exec.Command("git", "-C", repo, "apply", "cmd/mutants/example.patch").CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	require.NoError(t, os.WriteFile(filepath.Join(repo, "cmd/ticketsim/bug.go"), []byte(buggyCore), 0o644))
 	return repo
 }
 
@@ -81,7 +94,7 @@ func TestShards(t *testing.T) {
 
 func TestEachNightIsAboutItsOwnClient(t *testing.T) {
 	repo := buggyCopy(t)
-	requireStatus(t, 1, nightly(repo, "4s", "sweep", "report"))
+	requireStatus(t, 1, nightly(repo, "2s", "sweep", "report"))
 
 	printed := requireStatus(t, 0, nightly(repo, "2s"), "CLIENT=./sim/example")
 	require.Contains(t, printed, "left out: core, full.")
@@ -93,14 +106,14 @@ func TestEachNightIsAboutItsOwnClient(t *testing.T) {
 
 func TestRedNightAndThenOneThatDoesNotCompile(t *testing.T) {
 	repo := buggyCopy(t)
-	c := nightly(repo, "4s", "sweep", "report")
+	c := nightly(repo, "2s", "sweep", "report")
 	printed, _ := c.Output()
 	require.Equal(t, 1, c.ProcessState.ExitCode())
 	require.Equal(t, 1, strings.Count(string(printed), "runs by scenario"), "one finding, printed once:\n%s", printed)
 	require.FileExists(t, filepath.Join(repo, "findings/summary.md"))
 
 	require.NoError(t, os.WriteFile(filepath.Join(repo, "cmd/ticketsim/main.go"), []byte("not Go"), 0o644))
-	c = nightly(repo, "4s")
+	c = nightly(repo, "2s")
 	require.Error(t, c.Run())
 	require.Equal(t, 2, c.ProcessState.ExitCode())
 	left, err := os.ReadDir(filepath.Join(repo, "findings"))
