@@ -17,7 +17,7 @@ func TestCoreRunsInATracedProcess(t *testing.T) {
 	runtime.LockOSThread() // Only the thread that has started a process may trace it.
 	defer runtime.UnlockOSThread()
 
-	run := exec.Command("ticketcrash", "run", "1")
+	run := exec.Command("ticketcrash", "run", "1", "--scenario=first-call")
 	run.Env = append(os.Environ(), "CRASH=outside-worker", "TICKETING_DEBUGGER=")
 	run.SysProcAttr = &syscall.SysProcAttr{Ptrace: true}
 	err := run.Start()

@@ -21,7 +21,7 @@ func TestManifest(t *testing.T) {
 	t.Setenv("JOB_COMPLETIONS", "1")
 	t.Setenv("JOB_COMPLETION_INDEX", "0")
 	edit := strings.NewReplacer("$(JOB_COMPLETION_INDEX)", "0", "/findings", t.TempDir(),
-		"$(JOB_NAME)", "sweep-1", "$(JOB_UID)", "abc", "--for=6h", "--for=6h, --seeds=0..20")
+		"$(JOB_NAME)", "sweep-1", "$(JOB_UID)", "abc", "--for=6h", "--for=6h, --seeds=0..20, --ops=16")
 	commands := regexp.MustCompile(`args: \[(.*)\]`).FindAllStringSubmatch(manifest, -1)
 	require.Len(t, commands, 2)
 	for _, c := range commands {

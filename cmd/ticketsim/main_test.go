@@ -30,6 +30,6 @@ func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("disk full") }
 // A run whose results cannot be written must not exit with status 0.
 func TestLostResults(t *testing.T) {
 	var stderr strings.Builder
-	require.Equal(t, statusUsage, testTool(fullDisk{}, &stderr).run([]string{"run", "1"}))
+	require.Equal(t, statusUsage, testTool(fullDisk{}, &stderr).run([]string{"run", "1", "--scenario=first-call"}))
 	require.Equal(t, "ticketsim: cannot write the results: disk full\n", stderr.String())
 }

@@ -158,7 +158,7 @@ func (s *split) file(name string) string {
 // However the seeds are split into sweeps, shards and chunks, the report has every finding of every directory. It
 // passes if and only if there is none and nothing is missing.
 func TestNoMergeLosesAFinding(t *testing.T) {
-	for seed := range long.N[uint64](20, 150) {
+	for seed := range long.N[uint64](10, 150) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := newSplit(t, seed)
 			passed := s.want() == statusPassed

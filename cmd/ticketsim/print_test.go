@@ -52,7 +52,7 @@ func TestSlowReaderOfPrintsCausesNoHang(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("on Windows, a worker process cannot ask whether its pipe is full")
 	}
-	run := exec.Command("ticketcrash", "run", "1")
+	run := exec.Command("ticketcrash", "run", "1", "--scenario=calm", "--ops=64") // enough to fill the pipes
 	run.Env = append(os.Environ(), "PRINT=much", "STEP_CPU=200ms")
 	stderr, err := run.StderrPipe()
 	require.NoError(t, err)
@@ -67,7 +67,7 @@ func TestSlowReaderOfPrintsCausesNoHang(t *testing.T) {
 	require.NoError(t, run.Wait())
 
 	// A worker that is taken to hang is replaced, and the run then passes without its remaining prints.
-	again := exec.Command("ticketcrash", "run", "1")
+	again := exec.Command("ticketcrash", run.Args[1:]...)
 	again.Env = run.Env
 	var all strings.Builder
 	again.Stderr = &all

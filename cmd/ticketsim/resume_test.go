@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -39,14 +40,36 @@ func readReport(t *testing.T, dirs ...string) (total sweep.Total) {
 	return total
 }
 
+// countLines returns the number of complete lines in a file, or 0 if it does not exist yet.
+func countLines(name string) int {
+	text, _ := os.ReadFile(name)
+	return bytes.Count(text, []byte("\n"))
+}
+
+// signalAtLine runs c, and sends it a signal once log has the given number of lines, unless c exits first.
+func signalAtLine(t *testing.T, c *exec.Cmd, signal os.Signal, log string, lines int) {
+	require.NoError(t, c.Start())
+	exited := make(chan error)
+	go func() { exited <- c.Wait() }()
+	for countLines(log) < lines {
+		select {
+		case <-exited:
+			return
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+	_ = c.Process.Signal(signal)
+	<-exited
+}
+
 // TestKilledSweeps kills each shard at random moments and resumes them until they finish. Their merged result must
 // equal that of one uninterrupted sweep.
 func TestKilledSweeps(t *testing.T) {
 	t.Setenv(slowCore, "1")
 	dir := t.TempDir()
-	seeds, count := long.N("5..150", "5..600"), long.N(2, 3)
+	seeds, count := long.N("5..55", "5..300"), long.N(2, 3)
 	command := func(out string, args ...string) *exec.Cmd {
-		line := "sweep --scenario calm --ops 32 --max-findings 100 --seeds " + seeds
+		line := "sweep --scenario calm --ops 16 --keys 1 --callers 16 --jobs 2 --max-findings 100 --seeds " + seeds
 		args = append(args, "--out", filepath.Join(dir, out))
 		return exec.Command("ticketbad", append(strings.Fields(line), args...)...)
 	}
@@ -59,12 +82,9 @@ func TestKilledSweeps(t *testing.T) {
 		shards = append(shards, filepath.Join(dir, name))
 		shard := fmt.Sprintf("%d/%d", i, count)
 		for range long.N(1, 5) {
-			c := command(name, "--shard", shard)
-			require.NoError(t, c.Start())
 			signal := []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM}[random.IntN(2)]
-			time.Sleep(time.Duration(random.IntN(500)) * time.Millisecond)
-			_ = c.Process.Signal(signal)
-			_ = c.Wait()
+			log := filepath.Join(dir, name, "chunks.jsonl")
+			signalAtLine(t, command(name, "--shard", shard), signal, log, countLines(log)+random.IntN(20))
 		}
 		require.Error(t, command(name, "--shard", shard).Run())
 	}

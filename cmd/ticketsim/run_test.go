@@ -12,12 +12,23 @@ import (
 	"ticketing/sim/adapter/core"
 )
 
+// wrongToken reports every grant with the wrong token, which fails any run of the scenario calm.
+func wrongToken(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+	effects := m.Step(now, in)
+	for i := range effects {
+		if e := &effects[i]; e.Outcome == demux.Granted {
+			e.Token++
+		}
+	}
+	return effects
+}
+
 func TestPageAndTextShareOneShrink(t *testing.T) {
 	steps := func(flags ...string) (n int) {
 		tool := testTool(io.Discard, io.Discard)
 		tool.core = core.New(demuxtest.New(func(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 			n++
-			return notFoundForReleased(m, now, in)
+			return wrongToken(m, now, in)
 		}))
 		tool.core.Cost = 1000 // for little shrinking
 		args := append([]string{"run", "1", "--scenario=calm", "--ops=2", "--clients=1", "--callers=1"}, flags...)
@@ -37,7 +48,7 @@ func TestOnlyRepeatRunsASeedManyTimes(t *testing.T) {
 		tool.core = core.New(func(o demux.Options) (demux.Core, error) {
 			runs++ // Each repetition has a new client.
 			if runs == 40 {
-				return demuxtest.New(notFoundForReleased)(o)
+				return demuxtest.New(wrongToken)(o)
 			}
 			return demuxtest.New(demux.Core.Step)(o)
 		})

@@ -3,9 +3,11 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"testing"
@@ -18,6 +20,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 )
 
 // TestMain provides three programs to the scripts: ticketsim itself; ticketbad, whose client core reports a wrong
@@ -28,11 +31,9 @@ func TestMain(m *testing.M) {
 		"ticketbad": scripted(func() *adapter.Adapter {
 			a := core.New(newBadCore)
 			a.Build = 1 // The faulty core shares its executable with the correct one.
-			switch {
-			case os.Getenv(slowCore) != "":
+			a.Cost = 8  // A sweep need not repeat each finding 86 times.
+			if os.Getenv(slowCore) != "" {
 				a.Cost = 64 // for small chunks and little shrinking
-			case os.Getenv("TEST_WEAR") == "":
-				a.Cost = 8 // This core is deterministic, so a sweep need not repeat each finding 86 times.
 			}
 			return a
 		}),
@@ -68,9 +69,12 @@ func scripted(newCore func() *adapter.Adapter) func() {
 
 // newBadCore returns a core that reports Busy for TimedOut. If $TEST_LEAK is set, it also leaks a slot then. If
 // $TEST_OUTCOME is set, it reports NotFound for Released instead, which a history shows. If $TEST_WEAR is set, it
-// is correct until its process has taken many steps.
+// is correct until its process has taken that many steps.
+//
+// An acquire times out in about a fifth of the runs of --scenario calm --ops 16. So a script that needs a failure
+// sweeps 80 of those seeds, or uses findseed.
 func newBadCore(o demux.Options) (demux.Core, error) {
-	if os.Getenv("TEST_WEAR") != "" {
+	if wearSteps > 0 {
 		return demuxtest.New(wearOut)(o)
 	}
 	if os.Getenv("TEST_OUTCOME") != "" {
@@ -83,10 +87,13 @@ func newBadCore(o demux.Options) (demux.Core, error) {
 	return &leakingCore{Machine: m}, err
 }
 
-var stepsInProcess int
+var (
+	wearSteps, _   = strconv.Atoi(os.Getenv("TEST_WEAR"))
+	stepsInProcess int
+)
 
 func wearOut(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
-	if stepsInProcess++; stepsInProcess > 20_000 {
+	if stepsInProcess++; stepsInProcess > wearSteps {
 		return notFoundForReleased(m, now, in)
 	}
 	return m.Step(now, in)
@@ -135,12 +142,15 @@ func TestSlowScripts(t *testing.T) {
 }
 
 func runScripts(t *testing.T, dir string) {
-	commands := map[string]func(*testscript.TestScript, bool, []string){"exits": exits}
+	commands := map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "findseed": findSeed}
 	// The scripts run as if in the root of the module, where commands start with go run.
 	setup := func(env *testscript.Env) error {
 		if cache, err := os.UserCacheDir(); err == nil { // It has the preload library, which takes seconds to compile.
 			env.Setenv("XDG_CACHE_HOME", cache)
 		}
+		// Otherwise even the shortest sweep starts a worker process for each CPU.
+		env.Setenv("GOMAXPROCS", "1")
+		env.Setenv("HANG", long.N("flood", "spin")) // A driver that spins takes seconds to detect.
 		return os.MkdirAll(filepath.Join(env.WorkDir, "cmd/ticketsim"), 0o777)
 	}
 	testscript.Run(t, testscript.Params{Dir: dir, Cmds: commands, Setup: setup})
@@ -148,14 +158,41 @@ func runScripts(t *testing.T, dir string) {
 
 // exits runs a program and checks its exit status: exits STATUS PROGRAM ARGUMENTS...
 func exits(ts *testscript.TestScript, _ bool, args []string) {
-	status := 0
-	var failed *exec.ExitError
-	if err := ts.Exec(args[1], args[2:]...); errors.As(err, &failed) {
-		status = failed.ExitCode()
-	} else {
-		ts.Check(err)
-	}
-	if got := strconv.Itoa(status); got != args[0] {
+	if got := strconv.Itoa(exitStatus(ts, args[1:])); got != args[0] {
 		ts.Fatalf("exit status %s, want %s", got, args[0])
 	}
 }
+
+// exitStatus runs a command line and returns its exit status.
+func exitStatus(ts *testscript.TestScript, command []string) int {
+	err := ts.Exec(command[0], command[1:]...)
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
+		return failed.ExitCode()
+	}
+	ts.Check(err)
+	return 0
+}
+
+// findSeed appends one seed after another to a command until its output matches: findseed PATTERN PROGRAM ARGUMENTS...
+// It sets $SEED to that seed, and $SEEDS to the range that contains only that seed. At least a tenth of all seeds
+// should match, because each attempt starts a process.
+func findSeed(ts *testscript.TestScript, _ bool, args []string) {
+	pattern, err := regexp.Compile("(?m)" + args[0])
+	ts.Check(err)
+	seed := seedtest.Find(scriptT{ts: ts}, 300, "prints a match for "+args[0], func(seed uint64) bool {
+		exitStatus(ts, append(slices.Clone(args[1:]), fmt.Sprint(seed)))
+		return pattern.MatchString(ts.ReadFile("stdout"))
+	})
+	ts.Setenv("SEED", fmt.Sprint(seed))
+	ts.Setenv("SEEDS", fmt.Sprintf("%d..%d", seed, seed+1))
+}
+
+// A scriptT lets [seedtest.Find] fail a script at its current line.
+type scriptT struct {
+	testing.TB
+	ts *testscript.TestScript
+}
+
+func (scriptT) Helper() {}
+
+func (t scriptT) Fatalf(format string, args ...any) { t.ts.Fatalf(format, args...) }
