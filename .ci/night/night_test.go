@@ -35,6 +35,7 @@ import (
 
 func init() {
 	core.Default = core.New(demuxtest.New(func(demux.Core, demux.Time, *demux.Input) []demux.Effect { panic("bug") }))
+	core.Default.ShrinkSteps = 5000
 }
 `
 
