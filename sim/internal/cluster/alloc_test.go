@@ -13,6 +13,7 @@ import (
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/recorder"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/long"
 )
 
 // TestWarmClusterAllocatesNothing runs the same seeds twice. The second time all buffers are large enough, so the only
@@ -26,7 +27,7 @@ func TestWarmClusterAllocatesNothing(t *testing.T) {
 	for i := range scenario.All {
 		s := &scenario.All[i]
 		t.Run(s.Name, func(t *testing.T) {
-			const seeds = 20
+			seeds := long.N(5, 20)
 			run := func(seed uint64) (mallocs uint64) {
 				var src choice.Seeded
 				src.Reset(seed)

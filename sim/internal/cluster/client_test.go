@@ -13,6 +13,7 @@ import (
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -158,7 +159,7 @@ func TestSharedGrantIsReleasedOnce(t *testing.T) {
 	given := spec.Spec{Clients: 1, Callers: 8, Ops: 32, Faults: "byzantine.shared-grant=0.5,others=0"}
 
 	shared := 0
-	for seed := range uint64(20) {
+	seedtest.Find(t, 500, "brings the total above 20 shared grants", func(seed uint64) bool {
 		granted, released := map[uint64]bool{}, map[uint64]bool{}
 		c.SetTrace(func(e *trace.Event) {
 			switch {
@@ -177,6 +178,6 @@ func TestSharedGrantIsReleasedOnce(t *testing.T) {
 		p := byzantine.Draw(&src, &a, given)
 		for c.Reset(&p, &src); c.Step(); {
 		}
-	}
-	require.Greater(t, shared, 5)
+		return shared > 20
+	})
 }

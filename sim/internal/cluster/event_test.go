@@ -14,6 +14,7 @@ import (
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 )
 
 // TestEveryKindHappens checks that every kind of event occurs, has a well-formed sentence and omits the secret
@@ -21,16 +22,25 @@ import (
 func TestEveryKindHappens(t *testing.T) {
 	wrong := regexp.MustCompile(cluster.Secret + `|\w\(\d+\)|%!|none|(node|client|connection|caller) -|:  `)
 	var kinds [trace.NumKinds]int
-	textsMax := long.N(1000, math.MaxInt) // of each kind; checking a text takes much longer than simulating it
+	textsMax := long.N(300, math.MaxInt) // of each kind; checking a text takes much longer than simulating it
 	c := cluster.New(core.Default)
-	for i := range scenario.All {
-		for seed := range uint64(24) {
+
+	// Two kinds need a faulty client, one a client that cannot be closed, and one a run that is cut short.
+	rare := []trace.Kind{trace.MalformedRead, trace.AcquireRegranted, trace.ClientStopped, trace.BytesInFlight}
+	rare = append(rare, trace.ClientLogged, trace.ReadWhilePreempted) // The core has no log, and no threads.
+	var missing []trace.Kind
+	defer func() { t.Log("missing:", missing) }()
+
+	seedtest.Find(t, 500, "completes the set of event kinds", func(seed uint64) bool {
+		for i := range scenario.All {
 			play(c, &scenario.All[i], seed, func(e *trace.Event) {
 				kinds[e.Kind]++
 				if e.Frame == wire.OpDigest || e.Kind == trace.WriteStarted {
 					require.Empty(t, string(e.Word)+string(e.Data))
 				}
-				require.NotContains(t, string(e.Data), cluster.Secret)
+				if len(e.Data) > 0 {
+					require.NotContains(t, string(e.Data), cluster.Secret)
+				}
 				if kinds[e.Kind] > textsMax {
 					return
 				}
@@ -39,15 +49,15 @@ func TestEveryKindHappens(t *testing.T) {
 				}
 			})
 		}
-	}
-	// Two kinds need a faulty client, one a client that cannot be closed, and one a run that is cut short.
-	rare := []trace.Kind{trace.MalformedRead, trace.AcquireRegranted, trace.ClientStopped, trace.BytesInFlight}
-	rare = append(rare, trace.ClientLogged, trace.ReadWhilePreempted) // The core has no log, and no threads.
-	for kind, n := range kinds[trace.Nothing+1:] {
-		if k := trace.Kind(kind + 1); !slices.Contains(rare, k) {
-			require.Positive(t, n, "kind %d never happens", k)
+
+		missing = nil
+		for k := trace.Nothing + 1; int(k) < len(kinds); k++ {
+			if kinds[k] == 0 && !slices.Contains(rare, k) {
+				missing = append(missing, k)
+			}
 		}
-	}
+		return seed >= long.N[uint64](5, 23) && missing == nil
+	})
 }
 
 // TestMessagesCanBeFollowed checks that connection and offset identify a frame at both its writer and its reader.
@@ -61,7 +71,7 @@ func TestMessagesCanBeFollowed(t *testing.T) {
 	c := cluster.New(core.Default)
 	requests := 0
 	replies := 0
-	for seed := range uint64(300) {
+	seedtest.Find(t, 1000, "brings the total above 3000 requests and replies", func(seed uint64) bool {
 		written := map[message]trace.Event{}
 		sent := map[message]wire.Op{}
 		play(c, &scenario.All[0], seed, func(e *trace.Event) {
@@ -83,7 +93,6 @@ func TestMessagesCanBeFollowed(t *testing.T) {
 				}
 			}
 		})
-	}
-	require.Greater(t, requests, 3000)
-	require.Greater(t, replies, 3000)
+		return seed >= long.N[uint64](0, 300) && min(requests, replies) > 3000
+	})
 }

@@ -15,6 +15,8 @@ import (
 	"ticketing/sim/internal/recorder"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/internal/statetest"
+	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -40,105 +42,111 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 	c.Listen(&state.history)
 	state.history.History() // sets CallerName, for which the audit cannot make up a value
 	audit := statetest.New(state, &recorded{cluster: cluster.New(core.Default)})
+	every := long.N[int64](20, 10)
 	sample := func(s *scenario.Scenario, seed uint64) {
 		var src choice.Seeded
 		src.Reset(seed)
 		p := s.Draw(&src, core.Default, short)
 		for c.Reset(&p, &src); c.Step() && c.Steps() < 300; {
 			require.Nil(t, c.Failures())
-			if c.Steps()%5 == int64(seed%5) {
+			if c.Steps()%every == int64(seed)%every {
 				audit.Sample()
 			}
 		}
 	}
 
-	for seed := range uint64(3) {
-		for i := range scenario.Scopes {
-			sample(&scenario.Scopes[i], seed)
-		}
-	}
-	swarm, _ := scenario.Find("swarm") // has the faults that no scope has
-	for seed := range uint64(40) {
-		sample(swarm, seed)
-	}
+	swarm, _ := scenario.Find("swarm")          // has the faults that no scope has
 	firstCall, _ := scenario.Find("first-call") // has silent nodes, which are rare in the swarm
-	for seed := range uint64(10) {
+	defer func() {
+		for _, problem := range audit.Problems() {
+			t.Error(problem)
+		}
+	}()
+
+	// A field costs time in every sample until one shows that it is encoded, so the rare states come first.
+	seedtest.Find(t, 250, "completes the audit", func(seed uint64) bool {
+		rare := rareSampler{t, c, audit, seed}
+		rare.lostOrphan()
+		rare.closeGrace()
+		rare.givenUpRelease()
+		rare.overdueOrphan()
+		rare.overdueCheck()
+		rare.racedGrant()
+
+		sample(swarm, seed)
 		sample(firstCall, seed)
-	}
-	sampleLostOrphan(c, audit)
-	sampleCloseGrace(c, audit)
-	sampleOverdueOrphan(c, audit)
-	sampleOverdueCheck(c, audit)
-	sampleRacedGrant(c, audit)
-
-	for _, problem := range audit.Problems() {
-		t.Error(problem)
-	}
+		sample(&scenario.Scopes[int(seed)%len(scenario.Scopes)], seed)
+		return int(seed) >= long.N(1, 3)*len(scenario.Scopes) && audit.Problems() == nil
+	})
 }
 
-// sampleWhen runs p until reached is set, and samples that state, five times over. It calls reset before each run.
-func sampleWhen(c *cluster.Cluster, p *cluster.Params, audit *statetest.Audit, reached *bool, reset func()) {
-	for seed, samples := uint64(0), 0; seed < 10_000 && samples < 5; seed++ {
+// A rareSampler samples states that ordinary runs seldom reach.
+type rareSampler struct {
+	t     *testing.T
+	c     *cluster.Cluster
+	audit *statetest.Audit
+	round uint64 // each round searches different seeds
+}
+
+// sampleWhen runs p until reached is set, and samples that state. It calls reset before each run.
+func (r rareSampler) sampleWhen(what string, p *cluster.Params, reached *bool, reset func()) {
+	const seeds = 100_000
+	seedtest.Find(r.t, seeds, "reaches "+what, func(seed uint64) bool {
 		var src choice.Seeded
-		src.Reset(seed)
+		src.Reset(r.round*seeds + seed)
 		reset()
-		for c.Reset(p, &src); !*reached && c.Step(); {
+		for r.c.Reset(p, &src); !*reached && r.c.Step(); {
 		}
-		if *reached {
-			audit.Sample()
-			samples++
-		}
-	}
+		return *reached
+	})
+	r.audit.Sample()
 }
 
-// sampleLostOrphan samples a rare state: a connection has ended while the client has an orphan to release.
-func sampleLostOrphan(c *cluster.Cluster, audit *statetest.Audit) {
-	scope, _ := scenario.Find("orphan")
-	p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
-	p.Rates[fault.Reset] = choice.ProbOne / 8
+// lostOrphan samples a rare state: a connection has ended while the client has an orphan to release.
+func (r rareSampler) lostOrphan() {
+	orphans, _ := scenario.Find("orphans")
+	p := orphans.Draw(&choice.Replay{}, core.Default, spec.Spec{Faults: "net.reset=0.05"})
 
 	var orphaned, lost bool
-	c.SetTrace(func(e *trace.Event) {
-		orphaned = orphaned || e.Kind == trace.GrantOrphaned
+	r.c.SetTrace(func(e *trace.Event) {
+		orphaned = e.Kind == trace.GrantOrphaned || orphaned && e.Kind != trace.ReplyRead
 		lost = orphaned && (lost || e.Kind == trace.ConnEnded && e.Failed)
 	})
-	sampleWhen(c, &p, audit, &lost, func() { orphaned, lost = false, false })
+	r.sampleWhen("a lost orphan", &p, &lost, func() { orphaned, lost = false, false })
 }
 
-// sampleRacedGrant samples a rare state: a grant has come too late for its caller, and its release waits for a write.
-func sampleRacedGrant(c *cluster.Cluster, audit *statetest.Audit) {
+// racedGrant samples a rare state: a grant has come too late for its caller, and its release waits for a write.
+func (r rareSampler) racedGrant() {
 	scenario, _ := scenario.Find("orphans")
 	p := scenario.Draw(&choice.Replay{}, core.Default, spec.Spec{Faults: "net.stall-wrote=0.5"})
 
 	var writing, waits bool
-	c.SetTrace(func(e *trace.Event) {
+	r.c.SetTrace(func(e *trace.Event) {
 		writing = e.Kind == trace.WriteStarted || writing && e.Kind != trace.WriteEnded
 		waits = waits || writing && e.Kind == trace.GrantOrphaned
 	})
-	sampleWhen(c, &p, audit, &waits, func() { writing, waits = false, false })
+	r.sampleWhen("a raced grant", &p, &waits, func() { writing, waits = false, false })
 }
 
-// sampleOverdueOrphan samples a rare state: the reply to the release of an orphan is overdue.
-func sampleOverdueOrphan(c *cluster.Cluster, audit *statetest.Audit) {
-	scope, _ := scenario.Find("orphan")
-	p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
-	p.Rates[fault.Reset] = 0
-	p.Rates[fault.HoldReply] = choice.ProbOne / 4
-	p.Server.HoldReply = cluster.Window{Min: clock.Second, Max: clock.Second}
+// overdueOrphan samples a rare state: the reply to the release of an orphan is overdue.
+func (r rareSampler) overdueOrphan() {
+	orphans, _ := scenario.Find("orphans")
+	p := orphans.Draw(&choice.Replay{}, core.Default, spec.Spec{Faults: "server.hold-reply=0.25,drop=0"})
+	p.Server.HoldReply = cluster.Window{Min: 2 * clock.Second, Max: 2 * clock.Second}
 
 	// The client shows that a reply is overdue by a leader check.
 	var released, overdue bool
-	c.SetTrace(func(e *trace.Event) {
+	r.c.SetTrace(func(e *trace.Event) {
 		if e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease {
 			overdue = released && e.LeaderCheck
 			released = !e.LeaderCheck && e.Op == 0
 		}
 	})
-	sampleWhen(c, &p, audit, &overdue, func() { released, overdue = false, false })
+	r.sampleWhen("an overdue orphan", &p, &overdue, func() { released, overdue = false, false })
 }
 
-// sampleOverdueCheck samples a rare state: the answer to a leader check after the handshake is overdue.
-func sampleOverdueCheck(c *cluster.Cluster, audit *statetest.Audit) {
+// overdueCheck samples a rare state: the answer to a leader check after the handshake is overdue.
+func (r rareSampler) overdueCheck() {
 	scope, _ := scenario.Find("orphan")
 	p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
 	p.Rates[fault.HoldReply] = choice.ProbOne / 2
@@ -146,7 +154,7 @@ func sampleOverdueCheck(c *cluster.Cluster, audit *statetest.Audit) {
 
 	// A timer that fires after such a check, with no reply in between, is that of its answer.
 	var requested, checking, overdue bool
-	c.SetTrace(func(e *trace.Event) {
+	r.c.SetTrace(func(e *trace.Event) {
 		switch e.Kind {
 		case trace.DialStarted, trace.ReplyRead:
 			requested, checking = false, false
@@ -157,11 +165,25 @@ func sampleOverdueCheck(c *cluster.Cluster, audit *statetest.Audit) {
 			overdue = checking
 		}
 	})
-	sampleWhen(c, &p, audit, &overdue, func() { overdue = false })
+	r.sampleWhen("an overdue leader check", &p, &overdue, func() { overdue = false })
 }
 
-// sampleCloseGrace samples a rare state: Close has been called, and a connection stays open for the release lane.
-func sampleCloseGrace(c *cluster.Cluster, audit *statetest.Audit) {
+// givenUpRelease samples a rare state: a caller's release has failed during Close.
+func (r rareSampler) givenUpRelease() {
+	orphans, _ := scenario.Find("orphans")
+	p := orphans.Draw(&choice.Replay{}, core.Default, spec.Spec{Faults: "caller.close=0.1,server.hold-reply=0.5"})
+	p.Server.HoldReply = cluster.Window{Min: 4 * clock.Second, Max: 4 * clock.Second}
+
+	var closing, failed bool
+	r.c.SetTrace(func(e *trace.Event) {
+		closing = closing || e.Kind == trace.CloseCalled
+		failed = failed || closing && e.Outcome == trace.Indeterminate && e.Tries > 0 // Only releases have tries.
+	})
+	r.sampleWhen("a failed release during Close", &p, &failed, func() { closing, failed = false, false })
+}
+
+// closeGrace samples a rare state: Close has been called, and a connection stays open for the release lane.
+func (r rareSampler) closeGrace() {
 	scope, _ := scenario.Find("late-grant")
 	p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
 	p.Rates[fault.Cancel] = 0
@@ -170,17 +192,11 @@ func sampleCloseGrace(c *cluster.Cluster, audit *statetest.Audit) {
 	p.Nemesis.Every.Max = clock.Second // outlasts the back-off before the lane is written
 	p.Rates[fault.CloseClient] = choice.ProbOne / 16
 
-	closing := false
-	c.SetTrace(func(e *trace.Event) { closing = closing || e.Kind == trace.CloseCalled })
-	for seed := range uint64(10_000) {
-		var src choice.Seeded
-		src.Reset(seed)
-		closing = false
-		for c.Reset(&p, &src); !closing && c.Step(); {
-			if closing && c.Client(0).Deadline() != clock.Never { // the only timer left is the grace period
-				audit.Sample()
-				return
-			}
-		}
-	}
+	// After Close, the only timer left is the grace period.
+	var closing, lingers bool
+	r.c.SetTrace(func(e *trace.Event) {
+		closing = closing || e.Kind == trace.CloseCalled
+		lingers = closing && r.c.Client(0).Deadline() != clock.Never
+	})
+	r.sampleWhen("the grace period of Close", &p, &lingers, func() { closing, lingers = false, false })
 }

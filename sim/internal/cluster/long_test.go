@@ -9,13 +9,18 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/engine/clock"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
 )
 
-// busy gives one client many callers, and so many keys that none has to wait for long.
+// busy gives one client many callers, and so many keys that none has to wait for long. It discards the drawn
+// parameters, because a slow network or a short wait would change what the tests observe.
 func busy(p *cluster.Params) {
+	calm, _ := scenario.Find("calm")
+	*p = calm.Draw(&choice.Replay{}, core.Default, short)
 	p.Clients, p.Callers, p.Ops = 1, 16, 1000
 	p.Recovery = false
 	p.Keys = []string{"a", "b", "c", "d", "e", "f", "g", "h"}

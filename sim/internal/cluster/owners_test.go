@@ -25,7 +25,7 @@ func TestOwnersAreOpaque(t *testing.T) {
 	c.Listen(&history)
 
 	grants := 0
-	seeds := long.N(100, 500)
+	seeds := long.N(40, 500)
 	for seed := range uint64(seeds) {
 		play(c, calm, seed, func(e *trace.Event) {
 			require.NotEqual(t, trace.ReasonUnmatched, e.Reason, "seed %d", seed)

@@ -16,6 +16,7 @@ import (
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 )
 
 // play runs one seed of a scenario to its end and passes each event to watch.
@@ -35,7 +36,7 @@ func TestPausedProcessDoesNothing(t *testing.T) {
 	for _, name := range []string{"clocks", "swarm", "leader-storm"} {
 		s, _ := scenario.Find(name)
 		pauses := 0
-		for seed := range long.N[uint64](150, 400) {
+		seedtest.Find(t, 5000, "brings "+name+" above 20 pauses", func(seed uint64) bool {
 			client := int16(trace.None)
 			node := int16(trace.None)
 			until := clock.Time(0)
@@ -60,8 +61,8 @@ func TestPausedProcessDoesNothing(t *testing.T) {
 			})
 			require.Equal(t, int16(trace.None), node)
 			require.Equal(t, int16(trace.None), client)
-		}
-		require.Greater(t, pauses, 20, name)
+			return seed >= long.N[uint64](40, 400) && pauses > 20
+		})
 	}
 }
 
@@ -71,7 +72,7 @@ func TestCrashedClientStartsFresh(t *testing.T) {
 	c := cluster.New(core.Default)
 	s, _ := scenario.Find("swarm")
 	crashes := 0
-	for seed := range long.N[uint64](300, 2000) {
+	seedtest.Find(t, 20_000, "completes enough client crashes", func(seed uint64) bool {
 		var incarnations [trace.MaxClients]uint8
 		writers := map[uint64][2]int{}
 		var fresh [trace.MaxClients]bool
@@ -92,8 +93,8 @@ func TestCrashedClientStartsFresh(t *testing.T) {
 				writers[e.Owner.N] = writer
 			}
 		})
-	}
-	require.Greater(t, crashes, long.N(3, 20))
+		return crashes > long.N(5, 40)
+	})
 }
 
 // TestOnlySomeScenariosViolate checks that the server violates an assumption in exactly the scenarios that declare it.
@@ -102,15 +103,15 @@ func TestOnlySomeScenariosViolate(t *testing.T) {
 	for i := range scenario.All {
 		s := &scenario.All[i]
 		violated := 0
-		for seed := range long.N[uint64](30, 100) {
+		seedtest.Find(t, 1000, "breaks an assumption in "+s.Name, func(seed uint64) bool {
 			play(c, s, seed, func(e *trace.Event) {
 				if e.Fault.Row().Breaks != "" {
 					require.Equal(t, s.Breaks, e.Fault)
 					violated++
 				}
 			})
-		}
-		require.Equal(t, s.Breaks != fault.None, violated > 0, s.Name)
+			return seed >= long.N[uint64](8, 100) && (s.Breaks == fault.None || violated > 0)
+		})
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -102,14 +103,14 @@ func TestClientThatGetsNoLockHoldsUpNoOther(t *testing.T) {
 func TestRecoveryReturnsToWhatHadTrouble(t *testing.T) {
 	calm, _ := scenario.Find("calm")
 	failedReleases := 0
-	for seed := range uint64(30) {
+	seedtest.Find(t, 1000, "has a failed release before its recovery phase", func(seed uint64) bool {
 		var src choice.Seeded
 		src.Reset(seed)
 		p := calm.Draw(&src, core.Default, spec.Spec{
 			Clients: 1, Callers: 1, Keys: 3, Ops: 32, Faults: "server.drop-reply=0.5",
 		})
 		if !p.Recovery {
-			continue
+			return false
 		}
 
 		var call trace.Event
@@ -134,6 +135,6 @@ func TestRecoveryReturnsToWhatHadTrouble(t *testing.T) {
 			failedReleases++
 			require.True(t, phases[0].released[tokens[0]], "seed %d", seed)
 		}
-	}
-	require.Positive(t, failedReleases)
+		return seed >= 30 && failedReleases > 0
+	})
 }

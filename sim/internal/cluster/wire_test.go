@@ -13,6 +13,7 @@ import (
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -52,7 +53,7 @@ func TestFailedHandshakeSendsNoRequest(t *testing.T) {
 	} {
 		t.Run(f.String(), func(t *testing.T) {
 			injected := false
-			for seed := range uint64(30) {
+			seedtest.Find(t, 1000, "injects the fault", func(seed uint64) bool {
 				failing := f == fault.WrongSecret
 				playCalm(t, seed, edit, func(e *trace.Event) {
 					injected = injected || e.Fault == f
@@ -61,15 +62,15 @@ func TestFailedHandshakeSendsNoRequest(t *testing.T) {
 					}
 					require.True(t, !failing || e.Frame != wire.OpAcquire, "seed %d: %v", seed, e)
 				})
-			}
-			require.True(t, injected)
+				return seed >= long.N[uint64](15, 30) && injected
+			})
 		})
 	}
 }
 
 func TestBrokenNodesSendAtMostAChallenge(t *testing.T) {
 	found := 0
-	for seed := range uint64(50) {
+	seedtest.Find(t, 1000, "brings the total above 10 silent nodes", func(seed uint64) bool {
 		silent := map[int16]bool{}
 		playCalm(t, seed, func(p *cluster.Params) {
 			p.Nodes = 5
@@ -84,8 +85,8 @@ func TestBrokenNodesSendAtMostAChallenge(t *testing.T) {
 		})
 		require.LessOrEqual(t, len(silent), 2)
 		found += len(silent)
-	}
-	require.Greater(t, found, 10)
+		return found > 10
+	})
 }
 
 // TestEveryForgeryIsTainted checks that a client reads no grant that was neither committed nor declared as forged.

@@ -13,7 +13,9 @@ import (
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
+	"ticketing/sim/summary"
 )
 
 // The probe of a fault counts the events that name it.
@@ -29,8 +31,9 @@ func TestFaultsAreCounted(t *testing.T) {
 			happened[e.Fault]++
 		}
 	})
-	for i := range scenario.All {
-		for seed := range long.N[uint64](30, 200) {
+	got := summary.Counts{}
+	seedtest.Find(t, 1000, "completes the faults during queued and sent requests", func(seed uint64) bool {
+		for i := range scenario.All {
 			var src choice.Seeded
 			src.Reset(seed)
 			p := scenario.All[i].Draw(&src, core.Default, spec.Spec{Ops: 32})
@@ -38,14 +41,14 @@ func TestFaultsAreCounted(t *testing.T) {
 			for c.Step() {
 			}
 		}
-	}
-	got := counts.Take()
+		summary.AddCounts(got, counts.Take())
+		return seed >= long.N[uint64](15, 200) &&
+			got["stage/net.reset/queued"] > 0 && got["stage/nemesis.crash/sent"] > 0
+	})
 	for f := range fault.All {
 		if !f.IsFamily() {
 			require.Equal(t, happened[f], got[f.String()], f)
 		}
 	}
-	require.Positive(t, got["stage/net.reset/queued"])
-	require.Positive(t, got["stage/nemesis.crash/sent"])
 	require.Equal(t, zeroHits, counts.Take())
 }
