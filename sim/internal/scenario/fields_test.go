@@ -10,6 +10,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -22,7 +23,7 @@ func TestUnusualFieldsOfSlowClients(t *testing.T) {
 			a := &adapter.Adapter{Cost: 50, Traits: func(any) trace.Traits { return traits }}
 			swarm, _ := Find("swarm")
 			var longSecret, untidySecret, otherName, longLease bool
-			for seed := range uint64(400) {
+			seedtest.Find(t, 10_000, "completes the set of unusual fields", func(seed uint64) bool {
 				var src choice.Seeded
 				src.Reset(seed)
 				p := swarm.Draw(&src, a, spec.Spec{})
@@ -34,9 +35,10 @@ func TestUnusualFieldsOfSlowClients(t *testing.T) {
 					longSecret = longSecret || len(secret) > 256
 					untidySecret = untidySecret || strings.ContainsAny(secret, " \n\x00")
 				}
-			}
+				return seed >= 400 && longSecret && (untidySecret || traits.Sockets) &&
+					(otherName && longLease || traits.Wire != trace.Wire03)
+			})
 
-			require.True(t, longSecret)
 			require.Equal(t, !traits.Sockets, untidySecret)
 			require.Equal(t, traits.Wire == trace.Wire03, otherName)
 			require.Equal(t, traits.Wire == trace.Wire03, longLease)

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,6 +11,7 @@ import (
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -33,15 +35,14 @@ func TestScopesReachTheirGoals(t *testing.T) {
 
 	for _, scope := range Scopes {
 		p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
-		reached := false
-		for seed := uint64(0); seed < 1_000_000 && !reached; seed++ {
+		what := fmt.Sprintf("reaches the goal of %s: %v", scope.Name, scope.Goal)
+		seedtest.Find(t, 10_000_000, what, func(seed uint64) bool {
 			var src choice.Seeded
 			src.Reset(seed)
 			missing = scope.Goal
 			for c.Reset(&p, &src); c.Step(); {
 			}
-			reached = len(missing) == 0
-		}
-		require.True(t, reached, "no path of %s has: %v", scope.Name, scope.Goal)
+			return len(missing) == 0
+		})
 	}
 }

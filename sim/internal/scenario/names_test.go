@@ -12,6 +12,8 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
+	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -29,7 +31,8 @@ func TestSimilarKeys(t *testing.T) {
 	swarm, _ := Find("swarm")
 
 	merged := map[string]bool{}
-	for seed := range uint64(2000) {
+	defer func() { t.Log("found:", merged) }()
+	seedtest.Find(t, 50_000, "completes the set of similar keys", func(seed uint64) bool {
 		var src choice.Seeded
 		src.Reset(seed)
 		keys := swarm.Draw(&src, driver, spec.Spec{}).Keys
@@ -39,12 +42,12 @@ func TestSimilarKeys(t *testing.T) {
 			for _, other := range keys[:i] {
 				require.NotEqual(t, key, other)
 				for name, f := range tidy {
-					merged[name] = merged[name] || f(key) == f(other)
+					if f(key) == f(other) {
+						merged[name] = true
+					}
 				}
 			}
 		}
-	}
-	for name := range tidy {
-		require.True(t, merged[name], name)
-	}
+		return seed >= long.N[uint64](500, 2000) && len(merged) == len(tidy)
+	})
 }

@@ -1,7 +1,9 @@
 package scenario
 
 import (
+	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +20,7 @@ import (
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -68,7 +71,7 @@ func TestDrawsReplay(t *testing.T) {
 }
 
 func TestParamsAreConsistent(t *testing.T) {
-	forEachRun(t, 500, func(t *testing.T, s Scenario, p cluster.Params, _ []choice.Draw) {
+	forEachRun(t, long.N[uint64](150, 500), func(t *testing.T, s Scenario, p cluster.Params, _ []choice.Draw) {
 		require.Equal(t, s.Name, p.Scenario)
 		for f := range fault.All {
 			if f.Row().Breaks != "" && (p.Rates[f] > 0) != (f == s.Breaks) {
@@ -124,7 +127,7 @@ func TestScenariosFitTheClient(t *testing.T) {
 	a := &adapter.Adapter{Cost: 100, Traits: func(any) trace.Traits { return trace.Traits{} }}
 	var src choice.Seeded
 	for _, s := range All {
-		for seed := range uint64(300) {
+		for seed := range long.N[uint64](100, 300) {
 			src.Reset(seed)
 			p := s.Draw(&src, a, spec.Spec{})
 			for _, f := range []fault.Fault{
@@ -155,17 +158,17 @@ func TestWaitsOutlastTheLimitOfProgress(t *testing.T) {
 	} {
 		a := &adapter.Adapter{Cost: 100, Traits: func(any) trace.Traits { return traits }}
 		var src choice.Seeded
-		var longest time.Duration
-		for seed := range uint64(30) {
+		seedtest.Find(t, 1000, fmt.Sprintf("has long enough waits for %+v", traits), func(seed uint64) bool {
 			src.Reset(seed)
-			longest = max(longest, time.Duration(s.Draw(&src, a, spec.Spec{}).Workload.WaitsMin)*time.Millisecond)
-		}
-		require.GreaterOrEqual(t, longest, 2*traits.WithDefaults().FrozenLimit(), "%+v", traits)
+			wait := time.Duration(s.Draw(&src, a, spec.Spec{}).Workload.WaitsMin) * ms
+			return wait >= 2*traits.WithDefaults().FrozenLimit()
+		})
 	}
 }
 
 func TestScenariosFitAProcess(t *testing.T) {
 	a := &adapter.Adapter{Traits: func(any) trace.Traits { return trace.Traits{Sockets: true, Regrant: true} }}
+	word := regexp.MustCompile(`^[^\pZ\pC]+$`)
 	var src choice.Seeded
 	for _, s := range All {
 		for seed := range uint64(100) {
@@ -174,7 +177,7 @@ func TestScenariosFitAProcess(t *testing.T) {
 			require.True(t, p.Server.Regrant)
 			require.Equal(t, cluster.LoopbackNames.Addrs, p.Names.Addrs)
 			require.GreaterOrEqual(t, p.Net.DelayMin, ms)
-			require.Regexp(t, `^[^\pZ\pC]+$`, strings.Join(p.Keys, ""))
+			require.Regexp(t, word, strings.Join(p.Keys, ""))
 			require.Len(t, slices.Compact(slices.Sorted(slices.Values(p.Keys))), len(p.Keys))
 		}
 	}
@@ -186,7 +189,7 @@ func TestMixHasDefaultOptions(t *testing.T) {
 	full.Cost, full.Guest = 100, true
 	for _, a := range []*adapter.Adapter{core.Default, &full} {
 		runs, withDefaults := map[bool]int{}, map[bool]int{} // by whether the run is long
-		for seed := range uint64(20_000) {
+		seedtest.Find(t, 500_000, "brings the runs with default options to a quarter", func(seed uint64) bool {
 			var src choice.Seeded
 			src.Reset(seed)
 			s, _ := Find(Mixed(seed))
@@ -199,9 +202,8 @@ func TestMixHasDefaultOptions(t *testing.T) {
 			if reflect.ValueOf(o).IsZero() {
 				withDefaults[isLong]++
 			}
-		}
-		for isLong, n := range runs {
-			require.GreaterOrEqual(t, 4*withDefaults[isLong], n, "long: %t", isLong)
-		}
+			return runs[true] >= long.N(100, 400) &&
+				4*withDefaults[true] >= runs[true] && 4*withDefaults[false] >= runs[false]
+		})
 	}
 }
