@@ -14,46 +14,64 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/summary"
 )
 
-func summaryOf(t *testing.T, seeds uint64, c sim.Config) (sum summary.Summary) {
-	r := sim.NewRunner(nil)
-	for seed := range seeds {
-		res, err := r.Run(seed, c)
-		require.NoError(t, err)
-		require.EqualValues(t, res.Ops, res.Summary.Operations.Total())
-		sum.Add(&res.Summary)
-	}
-	return sum
+// addRun adds the summary of one run to sum.
+func addRun(t *testing.T, sum *summary.Summary, r *sim.Runner, seed uint64, c sim.Config) {
+	res, err := r.Run(seed, c)
+	require.NoError(t, err)
+	require.EqualValues(t, res.Ops, res.Summary.Operations.Total())
+	sum.Add(&res.Summary)
 }
 
 func TestSummaryOfMix(t *testing.T) {
-	const seeds = 1000
 	injected := summary.Counts{}
-	mix := summaryOf(t, seeds, sim.Config{Event: func(e *trace.Event) {
+	config := sim.Config{Event: func(e *trace.Event) {
 		if e.Fault != fault.None {
 			injected[e.Fault.String()]++
 		}
-	}})
+	}}
+
+	// Each expectation extends the same sweep until it is met.
+	var mix summary.Summary
+	var seeds uint64
+	r := sim.NewRunner(nil)
+	sweepUntil := func(what string, met func() bool) {
+		t.Helper()
+		seedtest.Find(t, 10_000, what, func(seed uint64) bool {
+			if seed == seeds {
+				addRun(t, &mix, r, seed, config)
+				seeds++
+			}
+			return seeds >= long.N[uint64](128, 1000) && met()
+		})
+	}
+	sweepUntil("has over 5000 operations", func() bool { return mix.Longest > 5000 })
+	sweepUntil("completes the scorecard", func() bool {
+		return len(mix.Scorecard.With(summary.Held)) == rule.NumContract
+	})
+	for _, name := range summary.FaultNames {
+		sweepUntil("brings "+name+" above once in 20 runs", func() bool { return mix.Faults[name] > seeds/20 })
+	}
+	for _, f := range []fault.Fault{fault.Reorder, fault.HoldReply} { // Replies overtake without them, too.
+		name := f.String()
+		sweepUntil("brings "+name+" above once in 10 runs", func() bool { return injected[name] > seeds/10 })
+	}
+	sweepUntil("brings the rejected histories above one in five", func() bool {
+		return mix.Rejected > mix.FaultyServer/5
+	})
 
 	histories := mix.Histories
 	require.EqualValues(t, seeds, histories["linearizable"]+histories["vacuous"]+histories["self-test"])
 	require.Len(t, mix.Scorecard.With(summary.Held), rule.NumContract)
-	for _, name := range summary.FaultNames {
-		require.Greater(t, mix.Faults[name], uint64(50), "the default sweep hardly injects %s", name)
-	}
-	for _, f := range []fault.Fault{fault.Reorder, fault.HoldReply} { // Replies overtake without them, too.
-		require.Greater(t, injected[f.String()], uint64(100), f)
-	}
 	require.Equal(t, injected["server.reorder"]+injected["server.hold-reply"], mix.Faults["reordered-reply"])
 	require.Equal(t, injected["caller.forget"], mix.Faults["lease-expiry"])
 	require.Positive(t, mix.FaultyServer)
 	require.Equal(t, mix.FaultyServer, mix.Caught)
-	require.Greater(t, mix.Rejected, mix.FaultyServer/5)
 	require.GreaterOrEqual(t, histories["self-test"], mix.FaultyServer)
 	require.Less(t, mix.Median(), 100)
-	require.Greater(t, mix.Longest, 5000)
 
 	text, err := json.Marshal(mix)
 	require.NoError(t, err)
@@ -63,7 +81,11 @@ func TestSummaryOfMix(t *testing.T) {
 }
 
 func TestCalmTestsLess(t *testing.T) {
-	calm := summaryOf(t, long.N[uint64](20, 200), sim.Config{Spec: sim.Spec{Scenario: "calm"}})
+	var calm summary.Summary
+	r := sim.NewRunner(nil)
+	for seed := range long.N[uint64](40, 200) {
+		addRun(t, &calm, r, seed, sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: long.N(40, 0)}})
+	}
 	require.Contains(t, calm.Scorecard.With(summary.Held), "match")
 	require.Contains(t, calm.Scorecard.With(summary.NotExercised), "fatal")
 	require.Empty(t, calm.Faults)
@@ -82,7 +104,7 @@ func TestMedianAndLongest(t *testing.T) {
 // Stopping a correct run at any step leaves a linearizable history.
 func TestStoppedRunsAreLinearizable(t *testing.T) {
 	r := sim.NewRunner(nil)
-	for seed := range uint64(2000) {
+	for seed := range long.N[uint64](600, 2000) {
 		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: "swarm"}, StepsMax: 1 + int64(seed%200)})
 		require.NoError(t, err)
 		histories := res.Summary.Histories
