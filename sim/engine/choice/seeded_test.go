@@ -20,12 +20,13 @@ func TestStreamsAreIndependent(t *testing.T) {
 }
 
 func TestSeedsAndStreamsDiffer(t *testing.T) {
-	seen := map[int]bool{}
+	seen := map[[2]int]bool{} // Single values would sometimes collide by chance.
 	for seed := range uint64(100) {
 		for stream := range choice.NumStreams {
 			var s choice.Seeded
 			s.Reset(seed)
-			seen[s.Choose(choice.Label{Stream: stream}, 1<<30)] = true
+			label := choice.Label{Stream: stream}
+			seen[[2]int{s.Choose(label, 1<<30), s.Choose(label, 1<<30)}] = true
 		}
 	}
 	require.Len(t, seen, 100*int(choice.NumStreams))

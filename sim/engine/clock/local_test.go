@@ -38,8 +38,9 @@ func TestGlobalInvertsLocal(t *testing.T) {
 			continue
 		}
 		global := l.Global(local)
-		require.GreaterOrEqual(t, l.Local(global), local)
-		require.Less(t, l.Local(global-1), local)
+		if l.Local(global) < local || l.Local(global-1) >= local { // Calls of require would take most of the time.
+			t.Fatalf("%+v does not reach %d at exactly %d", l, local, global)
+		}
 	}
 }
 
