@@ -20,8 +20,12 @@ var seeds = flag.Uint64("seeds", 0, "number of seeds, instead of the default")
 // requireNoAlarm runs the clients of a with all checks.
 func requireNoAlarm(t *testing.T, a *adapter.Adapter) {
 	r := sim.NewRunner(a)
+	var s sim.Spec
+	if *seeds == 0 && !long.On() {
+		s.Ops = 40 // A few long runs would take most of the time.
+	}
 	for seed := range cmp.Or(*seeds, long.N[uint64](30, 100)) {
-		res, err := r.Run(seed, sim.Config{})
+		res, err := r.Run(seed, sim.Config{Spec: s})
 		require.NoError(t, err)
 		if res.Fails() {
 			t.Errorf("seed %d of %s: %v of %s: %q", seed, res.Scenario, res.Verdict, res.Property, res.Evidence)

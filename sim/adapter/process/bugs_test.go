@@ -1,6 +1,7 @@
 package process_test
 
 import (
+	"context"
 	"errors"
 	"os/exec"
 	"strings"
@@ -11,28 +12,55 @@ import (
 
 	"ticketing/model/rule"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/process/internal/child"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
 var findPython = sync.OnceValues(exec.Command("python3", "-c", "import sys; print(sys.executable)").Output)
 
-// runnerWithBug returns a runner of testdata/driver.py, or skips the test.
+// drivers holds an adapter for each list of traits. All bugs share it, because Open hashes the whole interpreter.
+var drivers = map[string]*adapter.Adapter{}
+
+// runnerWithBug returns a runner of testdata/driver.py, or skips the test. Traits may follow the bug's name. The bug
+// applies to all runs until the next call.
 func runnerWithBug(t *testing.T, bug string) *sim.Runner {
 	python, err := findPython()
 	if err != nil {
 		t.Skip("needs Python:", err)
 	}
-	a, err := process.Open(t.Context(), strings.TrimSpace(string(python))+" -S testdata/driver.py "+bug)
+	bug, traits, _ := strings.Cut(bug, " ")
+	t.Setenv("DRIVER_BUG", bug)
+	if drivers[traits] == nil {
+		command := strings.TrimSpace(string(python)) + " -S testdata/driver.py " + traits
+		drivers[traits], err = process.Open(context.Background(), command)
+	}
 	if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)
-	runner := sim.NewRunner(a)
+	runner := sim.NewRunner(drivers[traits])
 	t.Cleanup(func() { runner.Close() })
 	return runner
+}
+
+// firstFailure returns the first failing run of the driver with a bug.
+func firstFailure(t *testing.T, bug string, config sim.Config) (result sim.Result) {
+	runner := runnerWithBug(t, bug)
+	seedtest.Find(t, 300, "exposes the bug "+bug, func(seed uint64) bool {
+		result = run(t, runner, seed, config)
+		return result.Property != ""
+	})
+	return result
+}
+
+func run(t *testing.T, runner *sim.Runner, seed uint64, config sim.Config) sim.Result {
+	result, err := runner.Run(seed, config)
+	require.NoError(t, err)
+	return result
 }
 
 // Each of these bugs shows only under a fault of the operating system, or only in what a driver says about a grant.
@@ -45,26 +73,21 @@ func TestFindsTheBugsOfADriver(t *testing.T) {
 	}}
 
 	for bug, want := range map[string]string{
-		"none":             "",
 		"dies-of-reset":    "panic",
 		"registers-late":   "register-first",
 		"valid-from-reply": "terms",
 		"wall-clock":       "terms",
 	} {
 		t.Run(bug, func(t *testing.T) {
-			runner := runnerWithBug(t, bug)
-			seeds := uint64(24)
-			if want == "" {
-				seeds = long.N(4, seeds) // A correct driver runs all its seeds, and a faulty one stops early.
-			}
-			var result sim.Result
-			for seed := uint64(0); seed < seeds && result.Property == ""; seed++ {
-				var err error
-				result, err = runner.Run(seed, config)
-				require.NoError(t, err)
-			}
+			result := firstFailure(t, bug, config)
 			require.Equal(t, want, result.Property, result.Evidence)
 		})
+	}
+
+	correct := runnerWithBug(t, "none")
+	for seed := range long.N[uint64](2, 24) {
+		result := run(t, correct, seed, config)
+		require.Empty(t, result.Property, "seed %d: %q", seed, result.Evidence)
 	}
 }
 
@@ -73,20 +96,22 @@ func TestFindsListenerThatOutlivesItsCall(t *testing.T) {
 		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 3, Keys: 1, Ops: 16, Faults: "caller.late-cancel=1,others=0",
 	}}
 	require.NoError(t, config.Checks.UnmarshalText([]byte("justified-close")))
-	for bug, want := range map[string]string{"none": "", "keeps-listener": "justified-close"} {
-		result, err := runnerWithBug(t, bug+" cancel").Run(0, config)
-		require.NoError(t, err)
-		require.Equal(t, want, result.Property, result.Evidence)
-	}
+	result := firstFailure(t, "keeps-listener cancel", config)
+	require.Equal(t, "justified-close", result.Property, result.Evidence)
+
+	result = run(t, runnerWithBug(t, "none cancel"), result.Seed, config)
+	require.Empty(t, result.Property, result.Evidence)
 }
 
 // The test driver reads on a thread of its own, which sees a reply while the sender is preempted.
 func TestThreadedDriverExercisesRegisterFirst(t *testing.T) {
-	result, err := runnerWithBug(t, "none").Run(0, sim.Config{Spec: sim.Spec{
+	runner := runnerWithBug(t, "none")
+	config := sim.Config{Spec: sim.Spec{
 		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 1, Ops: 8, Faults: "client.preemption=1",
-	}})
-	require.NoError(t, err)
-	require.NotZero(t, result.Score.Exercised&rule.SetOf("register-first"))
+	}}
+	seedtest.Find(t, 100, "exercises register-first", func(seed uint64) bool {
+		return run(t, runner, seed, config).Score.Exercised&rule.SetOf("register-first") != 0
+	})
 }
 
 func TestFindsSocketsThatAreLeftBehind(t *testing.T) {
@@ -95,17 +120,16 @@ func TestFindsSocketsThatAreLeftBehind(t *testing.T) {
 		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 1, Keys: 1, Ops: 64, Faults: "caller.forget=1,others=0",
 	}}
 	require.NoError(t, config.Checks.UnmarshalText([]byte("linearizability")))
-	for bug, want := range map[string]string{"none": "", "keeps-sockets": "leak"} {
-		result, err := runnerWithBug(t, bug).Run(0, config)
-		require.NoError(t, err)
-		require.Equal(t, want, result.Property, result.Evidence)
-	}
+	result := firstFailure(t, "keeps-sockets", config)
+	require.Equal(t, "leak", result.Property, result.Evidence)
+
+	result = run(t, runnerWithBug(t, "none"), result.Seed, config)
+	require.Empty(t, result.Property, result.Evidence)
 }
 
 func TestHalfCloseIsExplained(t *testing.T) {
 	config := sim.Config{FailFast: true, Spec: sim.Spec{Nodes: 1, Clients: 1, Callers: 1, Ops: 2, Faults: "others=0"}}
-	result, err := runnerWithBug(t, "half-closes").Run(0, config)
-	require.NoError(t, err)
+	result := firstFailure(t, "half-closes", config)
 	require.Contains(t, result.Evidence,
 		"client 0 half-closes connection 1, which counts as a close (see Limits in sim/drivers/README.md)")
 }

@@ -2,12 +2,14 @@ package wasm_test
 
 import (
 	"cmp"
+	"context"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,14 +18,28 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 )
 
 var (
 	seeds      = flag.Int("seeds", 0, "make TestDeterminism run every guest with this many seeds")
 	hashesFile = flag.String("hashes", "", "make TestDeterminism run once and write the hashes to this file")
 )
+
+// guests holds the adapters that build has returned, because even a cached build is slow.
+var guests = map[string]*adapter.Adapter{}
+
+func build(t *testing.T, pkg string) *adapter.Adapter {
+	if guests[pkg] == nil {
+		built, err := wasm.Build(context.Background(), pkg)
+		require.NoError(t, err)
+		guests[pkg] = built
+	}
+	return guests[pkg]
+}
 
 // A seed gives the same run twice, in another order, and in a new process.
 func TestDeterminism(t *testing.T) {
@@ -38,20 +54,22 @@ func TestDeterminism(t *testing.T) {
 	}
 }
 
-func testDeterminism(t *testing.T, pkg string, seeds int) {
-	a, err := wasm.Build(t.Context(), pkg)
-	require.NoError(t, err)
-	runner := sim.NewRunner(a)
+func testDeterminism(t *testing.T, pkg string, n int) {
+	var config sim.Config
+	if *seeds == 0 && !long.On() {
+		config.Ops = 32 // One long run would take most of the time.
+	}
+	runner := sim.NewRunner(build(t, pkg))
 	defer runner.Close()
 	run := func(seed int) string {
-		result, err := runner.Run(uint64(seed), sim.Config{})
+		result, err := runner.Run(uint64(seed), config)
 		require.NoError(t, err)
 		require.NotEqual(t, sim.Violation, result.Verdict, "seed %d: %v", seed, result.Evidence)
 		return fmt.Sprintf("seed %d: %v\n", seed, result.Hash)
 	}
 
 	var hashes []string
-	for seed := range seeds {
+	for seed := range n {
 		hashes = append(hashes, run(seed))
 	}
 	if *hashesFile != "" {
@@ -62,18 +80,16 @@ func testDeterminism(t *testing.T, pkg string, seeds int) {
 	for seed, want := range slices.Backward(hashes) {
 		require.Equal(t, want, run(seed))
 	}
-	require.Equal(t, strings.Join(hashes, ""), hashesOfNewProcess(t, seeds))
+	require.Equal(t, strings.Join(hashes, ""), hashesOfNewProcess(t))
 }
 
 // The fault reaches a client that the guest's main package imports, and can be turned off.
 func TestSwitchFault(t *testing.T) {
-	a, err := wasm.Build(t.Context(), "ticketing/sim/example")
-	require.NoError(t, err)
-	runner := sim.NewRunner(a)
+	runner := sim.NewRunner(build(t, "ticketing/sim/example"))
 	defer runner.Close()
-	faults := func(list string) (text string) {
+	faults := func(seed uint64, list string) (text string) {
 		spec := sim.Spec{Scenario: "calm", Faults: list + ",others=0", Ops: 8}
-		result, err := runner.Run(1, sim.Config{Spec: spec, Event: func(e *trace.Event) {
+		result, err := runner.Run(seed, sim.Config{Spec: spec, Event: func(e *trace.Event) {
 			if e.Kind == trace.FaultInjected {
 				text += e.String() + "\n"
 			}
@@ -83,15 +99,18 @@ func TestSwitchFault(t *testing.T) {
 		return text
 	}
 
-	require.Regexp(t, `a goroutine is preempted before locks\.\S+ in locks\.`, faults("client.switch=1"))
-	require.Empty(t, faults("client.switch=0"))
+	inClient := regexp.MustCompile(`a goroutine is preempted before locks\.\S+ in locks\.`)
+	seed := seedtest.Find(t, 200, "preempts a goroutine in package locks", func(seed uint64) bool {
+		return inClient.MatchString(faults(seed, "client.switch=1"))
+	})
+	require.Empty(t, faults(seed, "client.switch=0"))
 }
 
-func hashesOfNewProcess(t *testing.T, seeds int) string {
+func hashesOfNewProcess(t *testing.T) string {
 	self, err := os.Executable()
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "hashes")
-	cmd := exec.Command(self, "-test.run", t.Name(), "-seeds", fmt.Sprint(seeds), "-hashes", file)
+	cmd := exec.Command(self, "-test.run", t.Name(), "-seeds", fmt.Sprint(*seeds), "-hashes", file)
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 

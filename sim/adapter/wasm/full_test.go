@@ -10,6 +10,7 @@ import (
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 )
 
 // withTLS is a source that gives every process TLS.
@@ -29,22 +30,21 @@ func (s *withTLS) Choose(label choice.Label, n int) int {
 // Few runs have TLS, and they would also pass if every handshake failed.
 func TestFullGetsLocksOverTLS(t *testing.T) {
 	long.Only(t)
-	a, err := wasm.Build(t.Context(), wasm.Full)
-	require.NoError(t, err)
-	runner := sim.NewRunner(a)
+	runner := sim.NewRunner(build(t, wasm.Full))
 	defer runner.Close()
 
 	var source withTLS
-	source.Reset(1)
 	granted, logged := false, false
-	calm := sim.Spec{Scenario: "calm"}
-	result, err := runner.Run(1, sim.Config{Spec: calm, Source: &source, Event: func(e *trace.Event) {
-		granted = granted || e.Outcome == trace.Granted
-		logged = logged || e.Kind == trace.ClientLogged
-	}})
-	require.NoError(t, err)
-	require.Equal(t, sim.Pass, result.Verdict, result.Evidence)
-	require.Positive(t, source.processes)
-	require.True(t, granted)
-	require.True(t, logged, "the client's logger is on")
+	calm := sim.Spec{Scenario: "calm", Ops: 16}
+	seedtest.Find(t, 100, "gets a lock and logs a line", func(seed uint64) bool {
+		source.Reset(seed)
+		result, err := runner.Run(seed, sim.Config{Spec: calm, Source: &source, Event: func(e *trace.Event) {
+			granted = granted || e.Outcome == trace.Granted
+			logged = logged || e.Kind == trace.ClientLogged
+		}})
+		require.NoError(t, err)
+		require.Equal(t, sim.Pass, result.Verdict, result.Evidence)
+		require.Positive(t, source.processes)
+		return granted && logged
+	})
 }

@@ -1,6 +1,6 @@
 """A driver with one connection and one reading thread for each call.
 
-Its first argument names a bug, or is "none". Further arguments are traits.
+The environment variable DRIVER_BUG names a bug, or is "none". The arguments are traits.
 """
 
 import _socket as socket
@@ -12,7 +12,7 @@ import struct
 import sys
 import time
 
-BUG = sys.argv[1]
+BUG = os.environ["DRIVER_BUG"]
 now = time.time if BUG == "wall-clock" else time.monotonic
 held = {}
 kept = []
@@ -108,7 +108,7 @@ def call(verb, op, *args):
     os.write(1, f"ret {op} {outcome}\n".encode())
 
 
-os.write(1, " ".join(["ready wire=0.3", *sys.argv[2:]]).encode() + b"\n")
+os.write(1, " ".join(["ready wire=0.3", *sys.argv[1:]]).encode() + b"\n")
 for line in sys.stdin:
     words = line.split()
     if words[0] == "new":

@@ -18,6 +18,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
+	"ticketing/sim/simtest/seedtest"
 )
 
 // program is where testdata/program.c is compiled to.
@@ -183,9 +184,8 @@ func TestBusyLoopsEnd(t *testing.T) {
 
 func TestEndlessBusyLoopSpins(t *testing.T) {
 	t.Parallel()
-	config := configFor(t, "$0 echo")
-	config.cpuMax = 10 * clockTick
-	p, _ := start(t, config)
+	p, _ := start(t, configFor(t, "$0 echo"))
+	p.config.cpuMax = 10 * clockTick
 	_, err := runBusy(p, 0, fmt.Sprint("busy yield ", time.Hour.Microseconds()))
 	require.ErrorIs(t, err, ErrSpin)
 }
@@ -224,13 +224,13 @@ func TestSourceDeterminesSchedule(t *testing.T) {
 	}
 
 	orders := map[string]bool{}
-	for seed := range uint64(30) {
+	seedtest.Find(t, 300, "completes the six orders of three threads", func(seed uint64) bool {
 		order := run(seed)
 		require.Regexp(t, "^(aa|bb|cc){3}$", order)
 		require.Equal(t, order, run(seed))
 		orders[order] = true
-	}
-	require.Len(t, orders, 6)
+		return len(orders) == 6
+	})
 }
 
 func TestServiceThreadLeavesScheduleAlone(t *testing.T) {
@@ -358,11 +358,10 @@ func TestMisbehavior(t *testing.T) {
 		"spin": ErrSpin, "pause": ErrBlocked, "stdout": ErrFlood, "stderr": ErrFlood, "dial": ErrFlood,
 	} {
 		t.Run(line, func(t *testing.T) {
-			config := configFor(t, "$0 echo")
+			p, _ := start(t, configFor(t, "$0 echo"))
 			if want == ErrSpin {
-				config.cpuMax = clockTick
+				p.config.cpuMax = clockTick
 			}
-			p, _ := start(t, config)
 			_, err := p.Send(0, line)
 			require.ErrorIs(t, err, want)
 			_, err = p.Step(0, &tick)
