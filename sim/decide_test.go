@@ -16,6 +16,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/property"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
 )
@@ -129,16 +130,15 @@ func TestSelectedRuleFailsUnderAnotherName(t *testing.T) {
 		}
 		return effects
 	})))
-	for seed := range uint64(200) {
-		res, err := r.Run(seed, Config{Spec: Spec{Checks: checksOf(t, "not-sent")}, FailFast: true})
+	var res Result
+	seedtest.Find(t, 1000, "fails with ends-sent", func(seed uint64) bool {
+		var err error
+		res, err = r.Run(seed, Config{Spec: Spec{Ops: 40, Checks: checksOf(t, "not-sent")}, FailFast: true})
 		require.NoError(t, err)
-		if res.Property == "ends-sent" {
-			require.Contains(t, res.Evidence, "this is also a violation of not-sent")
-			require.Equal(t, []string{"not-sent"}, res.Summary.Scorecard.With(summary.Broken))
-			return
-		}
-	}
-	t.Fatal("no seed fails with ends-sent")
+		return res.Property == "ends-sent"
+	})
+	require.Contains(t, res.Evidence, "this is also a violation of not-sent")
+	require.Equal(t, []string{"not-sent"}, res.Summary.Scorecard.With(summary.Broken))
 }
 
 func TestCheckMustApplyToTheClient(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/summary"
 )
 
@@ -117,7 +118,7 @@ func TestEffectsAgreeWithTheEvents(t *testing.T) {
 	for _, a := range []*adapter.Adapter{core.Default, adapter04("")} {
 		r := sim.NewRunner(a)
 		var total summary.Summary
-		for seed := range long.N[uint64](60, 500) {
+		seedtest.Find(t, 1000, "completes the set of effects", func(seed uint64) bool {
 			var events []*trace.Event
 			res, err := r.Run(seed, sim.Config{
 				Spec:  sim.Spec{Ops: 40},
@@ -126,9 +127,9 @@ func TestEffectsAgreeWithTheEvents(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, countEffects(events), res.Summary.Effects, "seed %d", seed)
 			total.Add(&res.Summary)
-		}
-		e := total.Effects
-		require.Positive(t, min(e.Reordered, e.Lost, e.LeaderChanges, e.ExpiredLeases))
+			e := total.Effects
+			return seed >= long.N[uint64](20, 500) && min(e.Reordered, e.Lost, e.LeaderChanges, e.ExpiredLeases) > 0
+		})
 	}
 }
 

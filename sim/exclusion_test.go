@@ -12,6 +12,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -85,15 +86,15 @@ func TestTwoHoldersAreAlwaysRejected(t *testing.T) {
 			r := NewRunner(core.New(newCore))
 			want := long.N(20, 300)
 			found := 0
-			for seed := uint64(0); seed < 10_000 && found < want; seed++ {
+			seedtest.Find(t, 10_000, "completes enough runs with two holders", func(seed uint64) bool {
 				res, twoHolders := watchHolders(t, r, seed)
 				if twoHolders {
 					found++
 					require.Equal(t, Violation, res.Verdict, "seed %d", seed)
 					require.True(t, checker.Check(r.history.History()).PorcupineRejects, "seed %d", seed)
 				}
-			}
-			require.Equal(t, want, found, "too few runs had two holders")
+				return found == want
+			})
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -18,9 +19,8 @@ type change struct {
 	name  string
 	from  demux.Outcome
 	apply func(*demux.Effect)
-	// The invariants detect the change in most runs if byInvariants is set, and the linearizability checker in some
-	// runs if byHistory is set.
-	byInvariants, byHistory bool
+	// byHistory is set if the linearizability checker detects the change in some runs.
+	byHistory bool
 }
 
 func to(out demux.Outcome) func(*demux.Effect) {
@@ -38,23 +38,23 @@ func inventing(token uint64) func(*demux.Effect) {
 }
 
 var changes = []change{
-	{"busy instead of granted", demux.Granted, to(demux.Busy), true, true},
-	{"timed out instead of granted", demux.Granted, to(demux.TimedOut), true, true},
-	{"indeterminate instead of granted", demux.Granted, to(demux.Indeterminate), true, false},
-	{"another token", demux.Granted, func(e *demux.Effect) { e.Token-- }, true, true},
-	{"another lease", demux.Granted, func(e *demux.Effect) { e.Lease += 60_000 }, true, true},
-	{"granted instead of timed out", demux.TimedOut, inventing(3), true, true},
-	{"granted instead of busy", demux.Busy, inventing(3), true, true},
-	{"busy instead of timed out", demux.TimedOut, to(demux.Busy), true, false},
-	{"timed out instead of busy", demux.Busy, to(demux.TimedOut), true, true},
-	{"not found instead of released", demux.Released, to(demux.NotFound), true, true},
-	{"indeterminate instead of released", demux.Released, to(demux.Indeterminate), true, false},
-	{"not sent instead of released", demux.Released, to(demux.NotSent), true, true},
-	{"released instead of not found", demux.NotFound, to(demux.Released), true, true},
-	{"not sent instead of indeterminate", demux.Indeterminate, to(demux.NotSent), true, true},
-	{"timed out instead of indeterminate", demux.Indeterminate, to(demux.TimedOut), true, true},
-	{"indeterminate instead of not sent", demux.NotSent, to(demux.Indeterminate), true, false},
-	{"busy instead of not sent", demux.NotSent, to(demux.Busy), true, true},
+	{"busy instead of granted", demux.Granted, to(demux.Busy), true},
+	{"timed out instead of granted", demux.Granted, to(demux.TimedOut), true},
+	{"indeterminate instead of granted", demux.Granted, to(demux.Indeterminate), false},
+	{"another token", demux.Granted, func(e *demux.Effect) { e.Token-- }, true},
+	{"another lease", demux.Granted, func(e *demux.Effect) { e.Lease += 60_000 }, true},
+	{"granted instead of timed out", demux.TimedOut, inventing(3), true},
+	{"granted instead of busy", demux.Busy, inventing(3), true},
+	{"busy instead of timed out", demux.TimedOut, to(demux.Busy), false},
+	{"timed out instead of busy", demux.Busy, to(demux.TimedOut), true},
+	{"not found instead of released", demux.Released, to(demux.NotFound), true},
+	{"indeterminate instead of released", demux.Released, to(demux.Indeterminate), false},
+	{"not sent instead of released", demux.Released, to(demux.NotSent), true},
+	{"released instead of not found", demux.NotFound, to(demux.Released), true},
+	{"not sent instead of indeterminate", demux.Indeterminate, to(demux.NotSent), true},
+	{"timed out instead of indeterminate", demux.Indeterminate, to(demux.TimedOut), true},
+	{"indeterminate instead of not sent", demux.NotSent, to(demux.Indeterminate), false},
+	{"busy instead of not sent", demux.NotSent, to(demux.Busy), true},
 }
 
 // falsifying is the real core, but it changes its third outcome of a kind.
@@ -94,34 +94,34 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 				return &falsifying{Core: core, change: l, left: 3, applied: &applied}, err
 			}
 			r := NewRunner(core.New(newFalsifying))
-			selections := [...]spec.Checks{spec.CheckLinearizability | spec.CheckInvariants, spec.CheckLinearizability}
-			runs, found := 0, [len(selections)]int{}
-			for _, scenario := range []string{"calm", "swarm", "lease-edge", "capacity"} {
-				// A history shows some changes in one run of a hundred, so the long form goes on until it has seen one.
-				owed := func() bool { return long.On() && l.byHistory && found[1] == 0 }
-				for seed := uint64(0); seed < long.N[uint64](15, 50) || owed() && seed < 500; seed++ {
-					for k, checks := range selections {
-						applied = false
-						s := Spec{Scenario: scenario, Checks: checks, Ops: 40}
-						res, err := r.Run(seed, Config{Spec: s, FailFast: true})
-						require.NoError(t, err)
-						switch {
-						case !applied:
-							require.Equal(t, Pass, res.Verdict, "%s seed %d: %q", scenario, seed, res.Evidence)
-						case k == 0:
-							runs++
-						}
-						if res.Verdict == Violation {
-							found[k]++
-						}
-					}
+			scenarios := []string{"calm", "swarm", "lease-edge", "capacity"}
+			detects := func(seed uint64, checks spec.Checks) bool {
+				applied = false
+				s := Spec{Scenario: scenarios[int(seed)%len(scenarios)], Checks: checks, Ops: 40}
+				res, err := r.Run(seed, Config{Spec: s, FailFast: true})
+				require.NoError(t, err)
+				if !applied {
+					require.Equal(t, Pass, res.Verdict, "%s seed %d: %q", s.Scenario, seed, res.Evidence)
 				}
+				return res.Verdict == Violation
 			}
-			t.Logf("%d runs, found in %v", runs, found)
-			require.Positive(t, runs)
-			require.Equal(t, l.byInvariants, found[0] > runs/2)
-			if long.On() || !l.byHistory { // A history shows some changes so rarely that a few seeds may miss them.
-				require.Equal(t, l.byHistory, found[1] > 0)
+
+			runs, found := 0, 0
+			seedtest.Find(t, 2000, "brings the detected changes above three in four", func(seed uint64) bool {
+				if detects(seed, spec.CheckLinearizability|spec.CheckInvariants) {
+					found++
+				}
+				if applied {
+					runs++
+					require.True(t, l.byHistory || !detects(seed, spec.CheckLinearizability), "seed %d", seed)
+				}
+				return runs >= long.N(10, 80) && 4*found > 3*runs
+			})
+
+			if l.byHistory && long.On() { // A history shows some changes in only one run of a hundred.
+				seedtest.Find(t, 20_000, "shows the change in its history", func(seed uint64) bool {
+					return detects(seed, spec.CheckLinearizability)
+				})
 			}
 		})
 	}
@@ -142,11 +142,12 @@ func TestOmittedDetailsAreFound(t *testing.T) {
 		})))
 
 		var evidence []string
-		for seed := uint64(0); seed < 100 && evidence == nil; seed++ {
-			res, err := r.Run(seed, Config{Spec: Spec{Scenario: "capacity"}})
+		seedtest.Find(t, 100, "reports a result "+want, func(seed uint64) bool {
+			res, err := r.Run(seed, Config{Spec: Spec{Scenario: "capacity", Ops: 40}})
 			require.NoError(t, err)
 			evidence = res.Evidence
-		}
+			return evidence != nil
+		})
 		require.Contains(t, fmt.Sprint(evidence), want)
 	}
 }

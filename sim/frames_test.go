@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 	"unicode/utf8"
 
@@ -11,7 +12,9 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 )
 
 // frameFlaws lists the results of frameFlaw.
@@ -73,33 +76,33 @@ func keyFlaw(frame []byte) string {
 	return "key: carriage return"
 }
 
-// Within 500 seeds of the mix, a slow client reads every kind of bad frame in several runs.
+// A slow client reads every kind of bad frame in at least one in 100 seeds of the mix.
 func TestSlowClientMeetsBadFramesEarly(t *testing.T) {
 	t.Parallel()
-	const seeds, minRuns = 500, 5
 	slow := *core.Default
 	slow.Cost = 100
 	r := sim.NewRunner(&slow)
 
-	for i := range long.N[uint64](1, 5) {
-		first := i * seeds
-		runs := map[string]int{}
-		for seed := first; seed < first+seeds; seed++ {
-			met := map[string]bool{}
-			// The step limit cuts off the few long runs, which would take most of the time.
-			_, err := r.Run(seed, sim.Config{StepsMax: 4096, Event: func(e *trace.Event) {
-				if e.Kind == trace.ReplyRead && e.Frame == wire.OpNone {
-					met[frameFlaw(e)] = true
-				}
-			}})
-			require.NoError(t, err)
-			for flaw := range met {
-				runs[flaw]++
-			}
+	runs := map[string]uint64{}
+	defer func() { t.Log("runs with each flaw:", runs) }()
+	seedtest.Find(t, 20_000, "brings every flaw to one in 100 runs", func(seed uint64) bool {
+		if name := scenario.Mixed(seed); name != "swarm" && name != "byzantine" {
+			return false // The other scenarios add much time and few bad frames.
 		}
 
-		for _, flaw := range frameFlaws {
-			require.GreaterOrEqual(t, runs[flaw], minRuns, "%s, in seeds %d..%d", flaw, first, first+seeds)
+		met := map[string]bool{}
+		// The step limit cuts off the few long runs, which would take most of the time.
+		_, err := r.Run(seed, sim.Config{StepsMax: 4096, Event: func(e *trace.Event) {
+			if e.Kind == trace.ReplyRead && e.Frame == wire.OpNone {
+				met[frameFlaw(e)] = true
+			}
+		}})
+		require.NoError(t, err)
+		for flaw := range met {
+			runs[flaw]++
 		}
-	}
+
+		want := max(long.N[uint64](5, 25), 1+seed/100)
+		return !slices.ContainsFunc(frameFlaws, func(flaw string) bool { return runs[flaw] < want })
+	})
 }

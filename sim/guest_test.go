@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/simtest/seedtest"
 )
 
 // A coreAsGuest is the core, with just enough of a guest to get the faults that need one. Package wasm tests what they
@@ -56,7 +58,7 @@ func (c *coreAsGuest) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect,
 func TestRests(t *testing.T) {
 	r := sim.NewRunner(guestAdapter())
 	rests := 0
-	for seed := range uint64(20) {
+	seedtest.Find(t, 200, "brings the total above 20 rests", func(seed uint64) bool {
 		var busyAt trace.Time
 		inBurst := false
 		spec := sim.Spec{Scenario: "calm", Ops: 200, Faults: "caller.rest=1,net.reset=0.1,others=0"}
@@ -75,20 +77,21 @@ func TestRests(t *testing.T) {
 		}})
 		require.NoError(t, err)
 		require.False(t, res.Fails(), res.Evidence)
-	}
-	require.Greater(t, rests, 20)
+		return rests > 20
+	})
 }
 
 // By chance, hardly a call would come within so short a pause.
 func TestCallersActDuringPreemptions(t *testing.T) {
 	r := sim.NewRunner(guestAdapter())
-	during := map[trace.Kind]bool{}
+	missing := []trace.Kind{trace.AcquireCalled, trace.ReleaseCalled, trace.CancelCalled, trace.CloseCalled}
+	defer func() { t.Log("missing:", missing) }()
 	acquiresDuringClose := 0
-	for seed := range uint64(20) {
+	seedtest.Find(t, 500, "completes the set of calls during preemptions and Close", func(seed uint64) bool {
 		var resumes trace.Time
 		closing := false
 		faults := "client.switch=0.2,caller.in-preemption=1,caller.cancel=0.5,caller.close=0.1,others=0"
-		spec := sim.Spec{Scenario: "calm", Clients: 1, Faults: faults}
+		spec := sim.Spec{Scenario: "calm", Clients: 1, Ops: 40, Faults: faults}
 		res, err := r.Run(seed, sim.Config{Spec: spec, Event: func(e *trace.Event) {
 			switch {
 			case e.Fault == fault.Switch:
@@ -96,45 +99,41 @@ func TestCallersActDuringPreemptions(t *testing.T) {
 			case e.Kind == trace.AcquireCalled && closing:
 				acquiresDuringClose++
 			case e.At < resumes:
-				during[e.Kind] = true
+				missing = slices.DeleteFunc(missing, func(k trace.Kind) bool { return k == e.Kind })
 			}
 			closing = closing || e.Kind == trace.CloseCalled
 		}})
 		require.NoError(t, err)
 		require.False(t, res.Fails(), res.Evidence)
-	}
-
-	for _, k := range []trace.Kind{trace.AcquireCalled, trace.ReleaseCalled, trace.CancelCalled, trace.CloseCalled} {
-		require.True(t, during[k], "kind %d", k)
-	}
-	require.Positive(t, acquiresDuringClose)
+		return len(missing) == 0 && acquiresDuringClose > 0
+	})
 }
 
 // A caller cancels acquires that have failed and releases, and not only the acquires that were granted.
 func TestLateCancelFollowsEveryKindOfCall(t *testing.T) {
 	r := sim.NewRunner(nil)
 	cancelled := map[trace.Outcome]bool{}
-	for seed := range uint64(20) {
-		type call struct {
-			client int16
-			op     trace.OpID
-		}
-		outcomes := map[call]trace.Outcome{}
-		spec := sim.Spec{Scenario: "calm", Faults: "caller.late-cancel=1,net.reset=0.1,others=0"}
-		_, err := r.Run(seed, sim.Config{Spec: spec, Event: func(e *trace.Event) {
-			switch c := (call{e.Client, e.Op}); e.Kind {
-			case trace.AcquireCalled, trace.ReleaseCalled:
-				delete(outcomes, c)
-			case trace.OutcomeReached:
-				outcomes[c] = e.Outcome
-			case trace.CancelCalled:
-				require.Contains(t, outcomes, c, "the call has not returned")
-				cancelled[outcomes[c]] = true
-			}
-		}})
-		require.NoError(t, err)
-	}
 	for _, o := range []trace.Outcome{trace.Granted, trace.TimedOut, trace.Indeterminate, trace.Released} {
-		require.True(t, cancelled[o], o)
+		seedtest.Find(t, 500, "cancels a call that ended as "+o.String(), func(seed uint64) bool {
+			type call struct {
+				client int16
+				op     trace.OpID
+			}
+			outcomes := map[call]trace.Outcome{}
+			spec := sim.Spec{Scenario: "calm", Ops: 40, Faults: "caller.late-cancel=1,net.reset=0.1,others=0"}
+			_, err := r.Run(seed, sim.Config{Spec: spec, Event: func(e *trace.Event) {
+				switch c := (call{e.Client, e.Op}); e.Kind {
+				case trace.AcquireCalled, trace.ReleaseCalled:
+					delete(outcomes, c)
+				case trace.OutcomeReached:
+					outcomes[c] = e.Outcome
+				case trace.CancelCalled:
+					require.Contains(t, outcomes, c, "the call has not returned")
+					cancelled[outcomes[c]] = true
+				}
+			}})
+			require.NoError(t, err)
+			return cancelled[o]
+		})
 	}
 }

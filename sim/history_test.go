@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,6 +13,7 @@ import (
 	"ticketing/model/history"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -30,20 +32,19 @@ func TestHistoryAloneDetectsFalseClaims(t *testing.T) {
 		})
 
 		r := NewRunner(core.New(newCore))
-		found := false
-		for seed := uint64(0); seed < 2000 && !found; seed++ {
-			res, err := r.Run(seed, Config{Spec: Spec{Scenario: "capacity", Checks: spec.CheckLinearizability}})
+		s := Spec{Scenario: "capacity", Ops: 64, Checks: spec.CheckLinearizability}
+		seedtest.Find(t, 10_000, fmt.Sprintf("exposes %v instead of %v", to, from), func(seed uint64) bool {
+			res, err := r.Run(seed, Config{Spec: s})
 			require.NoError(t, err)
-			found = res.Property == checker.TimedOutWhileFree
-		}
-		require.True(t, found, "%v instead of %v", to, from)
+			return res.Property == checker.TimedOutWhileFree
+		})
 	}
 }
 
 func TestHistoryFileKeepsVerdict(t *testing.T) {
 	r := NewRunner(nil)
 	for seed := range long.N[uint64](30, 1000) {
-		_, err := r.Run(seed, Config{})
+		_, err := r.Run(seed, Config{Spec: Spec{Ops: long.N(40, 0)}})
 		require.NoError(t, err)
 		var file bytes.Buffer
 		require.NoError(t, history.WriteText(&file, r.history.History()))

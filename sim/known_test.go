@@ -10,6 +10,8 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/property"
+	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -17,7 +19,7 @@ import (
 func TestKnownHidesNothingElse(t *testing.T) {
 	r := NewRunner(core.New(newDeaf))
 	sameRule := 0
-	for seed := range uint64(30) {
+	seedtest.Find(t, 1000, "breaks one rule in two ways", func(seed uint64) bool {
 		all, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Ops: 40}})
 		require.NoError(t, err)
 		broken := map[string]bool{}
@@ -38,8 +40,8 @@ func TestKnownHidesNothingElse(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, Pass, res.Verdict)
 		require.Equal(t, all.Hash, res.Hash)
-	}
-	require.Positive(t, sameRule)
+		return seed >= long.N[uint64](10, 30) && sameRule > 0
+	})
 }
 
 func TestKnownLiveness(t *testing.T) {
@@ -79,36 +81,34 @@ func TestKnownHistoryViolationHidesNoOther(t *testing.T) {
 		return effects
 	})))
 
-	s := Spec{Scenario: "half-open", Checks: spec.CheckLinearizability, Known: checker.TimedOutWhileFree}
-	for seed := range uint64(1000) {
+	s := Spec{Scenario: "half-open", Ops: 64, Checks: spec.CheckLinearizability, Known: checker.TimedOutWhileFree}
+	seedtest.Find(t, 10_000, "has another violation after the known one", func(seed uint64) bool {
 		res, err := r.Run(seed, Config{Spec: s})
 		require.NoError(t, err)
 		all := checker.Check(r.history.History()).Violations
-		if len(all) > 1 && all[0].Property == checker.TimedOutWhileFree && all[1].Property != all[0].Property {
-			require.Equal(t, all[1].Property, res.Property)
-			require.Equal(t, all[1].Evidence, res.Evidence)
-			return
+		if len(all) < 2 || all[0].Property != checker.TimedOutWhileFree || all[1].Property == all[0].Property {
+			return false
 		}
-	}
-	t.Fatal("no history has another violation after the known one")
+		require.Equal(t, all[1].Property, res.Property)
+		require.Equal(t, all[1].Evidence, res.Evidence)
+		return true
+	})
 }
 
 func TestKnownViolationKeepsTheSelfTestAndCopying(t *testing.T) {
 	r := NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
 	c := Config{Spec: Spec{Scenario: "calm", Ops: 64, Known: "register-first,values"}}
-	for seed := range uint64(100) {
+	var steps int64
+	seed := seedtest.Find(t, 1000, "has the known violation", func(seed uint64) bool {
 		res, err := r.Run(seed, c)
 		require.NoError(t, err)
-		if len(res.Violations) == 0 {
-			continue
-		}
-		require.True(t, r.mustCatchServer())
+		steps = res.Steps
+		return len(res.Violations) > 0
+	})
+	require.True(t, r.mustCatchServer())
 
-		c.CloneEvery = res.Steps - 1
-		_, err = r.Run(seed, c)
-		require.NoError(t, err)
-		require.NotNil(t, r.spare, "the cluster was not copied")
-		return
-	}
-	t.Fatal("no seed has the known violation")
+	c.CloneEvery = steps - 1
+	_, err := r.Run(seed, c)
+	require.NoError(t, err)
+	require.NotNil(t, r.spare, "the cluster was not copied")
 }

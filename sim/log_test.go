@@ -11,6 +11,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/simtest/seedtest"
 )
 
 // talker is a client that logs another line in every step, even of a repeated run.
@@ -29,14 +30,25 @@ func TestResultHasTheLogBeforeTheViolation(t *testing.T) {
 	a, lines := *silent, 0
 	a.New = func() adapter.Client { return talker{silent.New(), &lines} }
 	runner := sim.NewRunner(&a)
-	config := sim.Config{Spec: sim.Spec{Scenario: "calm", Clients: 3}}
+	config := sim.Config{Spec: sim.Spec{Scenario: "calm", Clients: 3, Ops: 64}}
 
 	var res sim.Result
-	for seed := uint64(0); res.Verdict != sim.Violation; seed++ {
-		require.Nil(t, res.Log)
-		require.Less(t, seed, uint64(100), "no seed fails")
-		res, _ = runner.Run(seed, config)
-	}
+	seedtest.Find(t, 1000, "fails after a client has logged more than 10 lines", func(seed uint64) bool {
+		logged := map[int16][]int64{} // the step of each line, by client
+		res, _ = runner.Run(seed, sim.Config{Spec: config.Spec, Event: func(e *trace.Event) {
+			if e.Kind == trace.ClientLogged {
+				logged[e.Client] = append(logged[e.Client], e.Step)
+			}
+		}})
+		if res.Verdict != sim.Violation {
+			require.Nil(t, res.Log)
+			return false
+		}
+		steps := logged[res.Failure.Event.Client]
+		return len(steps) > 10 && steps[10] <= res.Step
+	})
+	res, err := runner.Run(res.Seed, config) // The log must not depend on tracing.
+	require.NoError(t, err)
 	require.Greater(t, res.Steps, res.Step, "the run goes on after the violation")
 	require.Equal(t, []int16{res.Failure.Event.Client}, res.Log.Clients)
 	require.Len(t, res.Log.Lines, 10)

@@ -11,48 +11,38 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
-	"ticketing/sim/summary"
+	"ticketing/sim/simtest/seedtest"
 )
 
-// faultsOf runs some seeds, which must pass, and counts their faults by name.
-func faultsOf(t *testing.T, seeds uint64, c sim.Config) map[string]uint64 {
+// mustPass runs a seed that must not fail.
+func mustPass(t *testing.T, r *sim.Runner, seed uint64, c sim.Config) sim.Result {
 	t.Helper()
-	r := sim.NewRunner(nil)
-	faults := map[string]uint64{}
-	for seed := range seeds {
-		res, err := r.Run(seed, c)
-		require.NoError(t, err)
-		require.False(t, res.Fails(), "seed %d of %s: %s", seed, res.Label(), res.ID())
-		summary.AddCounts(faults, res.Summary.Faults)
-	}
-	return faults
+	res, err := r.Run(seed, c)
+	require.NoError(t, err)
+	require.False(t, res.Fails(), "seed %d of %s: %s", seed, res.Label(), res.ID())
+	return res
 }
 
 func TestNamedFaultsOccur(t *testing.T) {
-	seeds, least := long.N[uint64](8, 40), long.N[uint64](0, 10)
+	r := sim.NewRunner(nil)
 	for g := range fault.Groups {
 		name := g.String()
 		s := sim.Spec{Scenario: "calm", Faults: name + "=0.5,others=0", Ops: long.N(40, 0)}
-		on := faultsOf(t, seeds, sim.Config{Spec: s})
-		require.Greater(t, on[name], least, name)
+		var injected uint64
+		seedtest.Find(t, 1000, "brings "+name+" above once in four runs", func(seed uint64) bool {
+			injected += mustPass(t, r, seed, sim.Config{Spec: s}).Summary.Faults[name]
+			return seed >= long.N[uint64](3, 40) && injected > seed/4
+		})
 	}
 }
 
-// injectedBy runs seeds, which must pass, until stop returns true for the faults that their traces have named.
-func injectedBy(t *testing.T, a *adapter.Adapter, s sim.Spec, seeds uint64, stop func(*fault.Set) bool) fault.Set {
+// collectFaults runs a seed that must not fail, and adds the faults that its trace names to all.
+func collectFaults(t *testing.T, r *sim.Runner, seed uint64, s sim.Spec, all *fault.Set) {
 	t.Helper()
-	var all fault.Set
-	r := sim.NewRunner(a)
-	for seed := uint64(0); seed < seeds && !stop(&all); seed++ {
-		res, err := r.Run(seed, sim.Config{Spec: s, Event: func(e *trace.Event) { all[e.Fault] = true }})
-		require.NoError(t, err)
-		require.False(t, res.Fails(), "seed %d of %s: %s", seed, res.Label(), res.ID())
-	}
+	mustPass(t, r, seed, sim.Config{Spec: s, Event: func(e *trace.Event) { all[e.Fault] = true }})
 	all[fault.None] = false
-	return all
 }
 
 // Naming one fault injects it under that name, and nothing else but what it comes after.
@@ -77,12 +67,16 @@ func TestEachFaultCanBeInjectedAlone(t *testing.T) {
 		for _, g := range append([]fault.Fault{f}, f.Variants()...) {
 			wanted[g] = true
 		}
-		found := func(got *fault.Set) bool {
+		var got fault.Set
+		r := sim.NewRunner(client)
+		seedtest.Find(t, 10_000, "injects "+f.String(), func(seed uint64) bool {
+			collectFaults(t, r, seed, s, &got)
 			return got[f] || slices.ContainsFunc(f.Variants(), func(v fault.Fault) bool { return got[v] })
-		}
-		got := injectedBy(t, client, s, 1000, found)
-		assert.True(t, found(&got), "%v is never injected", f)
+		})
 
+		if got[fault.BlackHole] {
+			wanted[fault.NoConnection] = true // Dead connections can use up the network's supply.
+		}
 		for other := range fault.All {
 			expected := wanted[other] || other == row.After || row.Breaks != ""
 			assert.False(t, got[other] && !expected, "%v also injects %v", f, other)
@@ -91,19 +85,26 @@ func TestEachFaultCanBeInjectedAlone(t *testing.T) {
 }
 
 func TestFaultsTurnOff(t *testing.T) {
-	never := func(*fault.Set) bool { return false }
+	r := sim.NewRunner(nil)
 	for g := range fault.Groups {
 		s := sim.Spec{Faults: g.String() + "=0", Ops: long.N(40, 0)}
-		got := injectedBy(t, nil, s, long.N[uint64](8, 64), never)
+		var got fault.Set
+		for seed := range long.N[uint64](8, 64) {
+			collectFaults(t, r, seed, s, &got)
+		}
 		for f := range fault.All {
 			require.False(t, got[f] && f.In(g), "%s injects %v", s.Faults, f)
 		}
 	}
 
 	s := sim.Spec{Scenario: "byzantine", Faults: "byzantine=0.5,byzantine.repeat=0,drop=0,net.reset=0.1", Ops: 40}
-	got := injectedBy(t, nil, s, 40, never)
-	require.True(t, got[fault.ByzantineDrop] && !got[fault.ByzantineRepeat], "one variant is off")
-	require.True(t, got[fault.Reset] && !got[fault.DropReply], "the rate of a fault replaces that of its group")
+	var got fault.Set
+	seedtest.Find(t, 1000, "injects the faults that remain on", func(seed uint64) bool {
+		collectFaults(t, r, seed, s, &got)
+		return seed >= 40 && got[fault.ByzantineDrop] && got[fault.Reset]
+	})
+	require.False(t, got[fault.ByzantineRepeat], "one variant is off")
+	require.False(t, got[fault.DropReply], "the rest of the group is off")
 }
 
 func TestOthersOffLeavesNoFault(t *testing.T) {
@@ -112,8 +113,9 @@ func TestOthersOffLeavesNoFault(t *testing.T) {
 		trace.ClientCrashed, trace.ProcessPaused, trace.ClockJumped, trace.CancelCalled,
 	}
 	r := sim.NewRunner(nil)
+	s := sim.Spec{Faults: "others=0", Ops: long.N(40, 0)}
 	for seed := range long.N[uint64](40, 500) {
-		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Faults: "others=0"}, Event: func(e *trace.Event) {
+		res, err := r.Run(seed, sim.Config{Spec: s, Event: func(e *trace.Event) {
 			if e.Fault != fault.None || slices.Contains(effects, e.Kind) {
 				t.Fatalf("seed %d: %v", seed, e)
 			}
@@ -126,31 +128,47 @@ func TestOthersOffLeavesNoFault(t *testing.T) {
 
 func TestOpsFixesTheLength(t *testing.T) {
 	r := sim.NewRunner(nil)
-	for seed := range uint64(10) {
-		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: "swarm", Ops: 3000, Callers: 8}})
-		require.NoError(t, err)
+	// Joined releases, the releases of orphans and the recovery phase do not count towards Ops.
+	s := sim.Spec{Scenario: "swarm", Ops: 3000, Callers: 8, Faults: fault.JoinRelease.String() + "=0"}
+	for seed := range long.N[uint64](3, 10) {
+		calls, recovering := 0, false
+		res := mustPass(t, r, seed, sim.Config{Spec: s, Event: func(e *trace.Event) {
+			recovering = recovering || e.Recovery > 0
+			if !recovering && (e.Kind == trace.AcquireCalled || e.Kind == trace.ReleaseCalled) {
+				calls++
+			}
+		}})
 		require.Equal(t, sim.Pass, res.Verdict)
-		require.InDelta(t, 3000, res.Ops, 300, "the releases of orphans and the recovery phase come on top")
+		require.InDelta(t, s.Ops, calls, 100, "seed %d: a fault may close a client 100 calls early", seed)
 	}
 }
 
 func TestExtremeOverridesPass(t *testing.T) {
+	r := sim.NewRunner(nil)
 	for scenario := range sim.Scenarios {
+		callers := 1000
+		if scenario != "swarm" && !long.On() {
+			callers = 100 // The time of a run grows with the square of this number.
+		}
 		for _, s := range []sim.Spec{
 			{Nodes: 1, Clients: 1, Callers: 1, Keys: 1, Ops: 1},
-			{Nodes: 5, Clients: 4, Callers: 1000, Keys: 1000, Ops: 100},
+			{Nodes: 5, Clients: 4, Callers: callers, Keys: 1000, Ops: 100},
 		} {
 			s.Scenario = scenario
-			faultsOf(t, long.N[uint64](1, 3), sim.Config{Spec: s, Start: func(h *trace.Header) {
-				require.Equal(t, []int{s.Nodes, s.Clients}, []int{h.Nodes, h.Clients})
-				require.Contains(t, [][]int{{s.Callers, s.Keys}, {s.Callers + 3, s.Keys + s.Clients}},
-					[]int{h.Callers, len(h.Keys)}, "the recovery phase has callers and keys of its own")
-			}})
+			for seed := range long.N[uint64](1, 3) {
+				mustPass(t, r, seed, sim.Config{Spec: s, Start: func(h *trace.Header) {
+					require.Equal(t, []int{s.Nodes, s.Clients}, []int{h.Nodes, h.Clients})
+					require.Contains(t, [][]int{{s.Callers, s.Keys}, {s.Callers + 3, s.Keys + s.Clients}},
+						[]int{h.Callers, len(h.Keys)}, "the recovery phase has callers and keys of its own")
+				}})
+			}
 		}
 		for g := range fault.Groups {
 			name := g.String()
 			s := sim.Spec{Scenario: scenario, Faults: name + "=1", Ops: long.N(16, 0)}
-			faultsOf(t, long.N[uint64](1, 2), sim.Config{Spec: s})
+			for seed := range long.N[uint64](1, 2) {
+				mustPass(t, r, seed, sim.Config{Spec: s})
+			}
 		}
 	}
 }

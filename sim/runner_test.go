@@ -9,10 +9,10 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
-	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
 )
@@ -46,7 +46,8 @@ func newDeaf(o demux.Options) (demux.Core, error) {
 
 func TestHooksChangeNothing(t *testing.T) {
 	r := NewRunner(nil)
-	want, err := r.Run(1, Config{})
+	s := Spec{Ops: 40}
+	want, err := r.Run(1, Config{Spec: s})
 	require.NoError(t, err)
 	events, crossings, inside := 0, 0, false
 	r.Watch = func(inClient bool) {
@@ -54,7 +55,7 @@ func TestHooksChangeNothing(t *testing.T) {
 		inside = inClient
 		crossings++
 	}
-	got, err := r.Run(1, Config{Event: func(*trace.Event) { events++ }})
+	got, err := r.Run(1, Config{Spec: s, Event: func(*trace.Event) { events++ }})
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 	require.Greater(t, events, int(want.Steps))
@@ -65,11 +66,11 @@ func TestHooksChangeNothing(t *testing.T) {
 func TestCounters(t *testing.T) {
 	r := NewRunner(nil)
 	none := r.TakeProbes()
-	for seed := range uint64(20) {
+	seedtest.Find(t, 1000, "hits the probe pacing/waits", func(seed uint64) bool {
 		_, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Ops: 32}})
 		require.NoError(t, err)
-	}
-	require.Positive(t, r.TakeProbes()["pacing/waits"])
+		return r.TakeProbes()["pacing/waits"] > 0
+	})
 	require.Equal(t, none, r.TakeProbes())
 }
 
@@ -114,12 +115,13 @@ func TestClusterMustBecomeQuiescent(t *testing.T) {
 // Going on after a failure finds more broken rules and keeps the verdict. Each of them can be shown alone.
 func TestOneBrokenRuleHidesNoOther(t *testing.T) {
 	hidden := 0
-	for _, faulty := range []*adapter.Adapter{core.New(newDeaf), core.New(demuxtest.New(demuxtest.BusyForTimedOut))} {
-		r := NewRunner(faulty)
-		for seed := range long.N[uint64](20, 100) {
-			whole, err := r.Run(seed, Config{})
+	s := Spec{Ops: long.N(40, 0)}
+	runners := []*Runner{NewRunner(core.New(newDeaf)), NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))}
+	seedtest.Find(t, 1000, "breaks another rule after its first failure", func(seed uint64) bool {
+		for _, r := range runners {
+			whole, err := r.Run(seed, Config{Spec: s})
 			require.NoError(t, err)
-			short, _ := r.Run(seed, Config{FailFast: true})
+			short, _ := r.Run(seed, Config{Spec: s, FailFast: true})
 			require.Equal(t, short.ID(), whole.ID())
 			require.Equal(t, short.Step, whole.Step)
 			require.Equal(t, short.At, whole.At)
@@ -128,13 +130,13 @@ func TestOneBrokenRuleHidesNoOther(t *testing.T) {
 			}
 
 			for _, id := range whole.Summary.Scorecard.With(summary.Broken) {
-				alone, _ := r.Run(seed, Config{Spec: Spec{Checks: spec.Checks(rule.SetOf(id))}})
+				alone, _ := r.Run(seed, Config{Spec: Spec{Ops: s.Ops, Checks: spec.Checks(rule.SetOf(id))}})
 				require.NotZero(t, alone.Failure.Rules&rule.SetOf(id), "seed %d, %s", seed, id)
 				if alone.Steps == whole.Steps {
 					require.Equal(t, whole.Hash, alone.Hash, "seed %d", seed)
 				}
 			}
 		}
-	}
-	require.Positive(t, hidden)
+		return seed >= long.N[uint64](20, 100) && hidden > 0
+	})
 }

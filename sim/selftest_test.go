@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,6 +14,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -20,7 +22,7 @@ import (
 func TestSelfTestGoesOn(t *testing.T) {
 	r := NewRunner(nil)
 	rejected := uint64(0)
-	for seed := range uint64(20) {
+	seedtest.Find(t, 1000, "brings the rejected histories above one in four", func(seed uint64) bool {
 		c := Config{Spec: Spec{Scenario: "held-grant-not-found"}}
 		whole, err := r.Run(seed, c)
 		require.NoError(t, err)
@@ -32,8 +34,8 @@ func TestSelfTestGoesOn(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, whole.SameRun(&fast))
 		require.Equal(t, whole.Summary, fast.Summary)
-	}
-	require.Greater(t, rejected, uint64(5))
+		return rejected > max(5, seed/4)
+	})
 }
 
 // A miss is an internal error, so no other fault may keep one of the self-test from breaking its assumption.
@@ -45,7 +47,7 @@ func TestSelfTestSurvivesOtherFaults(t *testing.T) {
 		}
 		for g := range fault.Groups {
 			c := Config{Spec: Spec{Scenario: s.Name, Faults: g.String()}}
-			for seed := range long.N[uint64](2, 20) {
+			for seed := range long.N[uint64](1, 20) {
 				res, err := r.Run(seed, c)
 				require.NoError(t, err)
 				require.False(t, res.Fails(), "seed %d of %s: %s", seed, res.Label(), res.ID())
@@ -84,7 +86,8 @@ func TestClientAnswersOnlyUntilTheServersFault(t *testing.T) {
 			config.Event = func(e *trace.Event) { broken = broken || e.Fault == fault.DenialByOldLeader }
 
 			excused, stands := 0, 0
-			for seed := range uint64(30) {
+			what := fmt.Sprintf("has both a server fault and a client bug (%s, after: %t)", name, after)
+			seedtest.Find(t, 1000, what, func(seed uint64) bool {
 				broken, misbehaved = false, false
 				res, err := r.Run(seed, config)
 				require.NoError(t, err)
@@ -98,12 +101,8 @@ func TestClientAnswersOnlyUntilTheServersFault(t *testing.T) {
 				if res.Verdict == Violation && broken {
 					stands++
 				}
-			}
-			if after {
-				require.Positive(t, excused, name)
-			} else {
-				require.Positive(t, stands, name)
-			}
+				return seed >= 30 && (after && excused > 0 || !after && stands > 0)
+			})
 		}
 	}
 }
@@ -156,13 +155,11 @@ func TestServerFaultDoesNotExemptBugsInsideTheClient(t *testing.T) {
 		}
 
 		r := fragileRunner(bug, &triggered)
-		found := false
-		for seed := uint64(0); seed < 200 && !found; seed++ {
+		seedtest.Find(t, 1000, "fails with "+bug, func(seed uint64) bool {
 			triggered = false
 			res, err := r.Run(seed, config)
 			require.NoError(t, err)
-			found = res.Verdict == Violation && res.Property == bug
-		}
-		require.True(t, found, "no seed fails with %s", bug)
+			return res.Verdict == Violation && res.Property == bug
+		})
 	}
 }

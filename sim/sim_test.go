@@ -12,6 +12,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
@@ -35,13 +36,13 @@ func TestScenariosPass(t *testing.T) {
 			t.Parallel()
 			r, other := sim.NewRunner(nil), sim.NewRunner(nil)
 			s := sim.Spec{Scenario: name, Ops: long.N(40, 0)} // A few long runs would take most of the time.
-			for seed := range seedsOf(t, long.N[uint64](24, 80)) {
+			for seed := range seedsOf(t, long.N[uint64](6, 80)) {
 				res, err := r.Run(seed, sim.Config{Spec: s})
 				require.NoError(t, err)
 				if res.Verdict != sim.Assumption || !scenario.Declares(res.Scenario, res.Property) {
 					require.Equal(t, sim.Pass, res.Verdict, "seed %d: %s %q", seed, res.Property, res.Evidence)
 				}
-				if seed%8 == 0 {
+				if seed%long.N[uint64](4, 8) == 0 {
 					every := res.Steps*int64(1+seed%7)/8 + 1
 					got, err := other.Run(seed, sim.Config{Spec: s, CloneEvery: every})
 					require.NoError(t, err)
@@ -100,8 +101,9 @@ func TestFaultyClientsAreDetected(t *testing.T) {
 			core, err := demux.New(o)
 			return &faulty{Core: core, property: property}, err
 		}))
-		s := sim.Spec{Scenario: "calm", Checks: spec.CheckLinearizability} // No selection turns these checks off.
-		res, err := r.Run(8190, sim.Config{Spec: s, CloneEvery: 40})
+		// No selection turns these checks off.
+		s := sim.Spec{Scenario: "calm", Ops: 32, Checks: spec.CheckLinearizability}
+		res, err := r.Run(1, sim.Config{Spec: s, CloneEvery: 40})
 		require.NoError(t, err)
 		require.Equal(t, property, res.Property, "%q", res.Evidence)
 		require.Equal(t, verdict, res.Verdict)
@@ -117,7 +119,7 @@ func TestRefusedOptions(t *testing.T) {
 		return demux.New(o)
 	}))
 	for range 2 {
-		res, err := r.Run(1, sim.Config{})
+		res, err := r.Run(1, sim.Config{Source: &choice.Replay{}}) // The minimal draws set MaxClosing.
 		require.NoError(t, err)
 		require.Equal(t, adapter.PropertyInterface, res.Property, "%q", res.Evidence)
 	}

@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,6 +11,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
@@ -17,7 +19,7 @@ func TestWire04PassesACorrectClient(t *testing.T) {
 	var read [wire.OpKeySet]int
 	tryLocks := 0
 	oddNonce := false
-	config := sim.Config{Event: func(e *trace.Event) {
+	config := sim.Config{Spec: sim.Spec{Ops: long.N(40, 0)}, Event: func(e *trace.Event) {
 		if e.Kind == trace.ReplyRead {
 			read[e.Frame]++
 		}
@@ -33,19 +35,19 @@ func TestWire04PassesACorrectClient(t *testing.T) {
 	}}
 
 	r := sim.NewRunner(adapter04(""))
-	for seed := range long.N[uint64](150, 500) {
+	defer func() { t.Logf("%d try-locks; replies by op: %v", tryLocks, read) }()
+	seedtest.Find(t, 5000, "completes the set of replies, bad frames and try-locks", func(seed uint64) bool {
 		res, err := r.Run(seed, config)
 		require.NoError(t, err)
 		require.False(t, res.Fails(), "seed %d: %s: %v", seed, res.ID(), res.Evidence)
-	}
-	require.Positive(t, tryLocks)
-	require.Positive(t, read[wire.OpNone])
-	require.NotContains(t, read[wire.OpGranted:], 0)
+		return seed >= long.N[uint64](64, 500) &&
+			tryLocks > 0 && read[wire.OpNone] > 0 && !slices.Contains(read[wire.OpGranted:], 0)
+	})
 }
 
 func TestWire04ReportsBugsUnderTheirRule(t *testing.T) {
 	for _, rule := range []string{"match", "notice", "backoff", "fatal", "unmatched", "no-resend"} {
-		require.True(t, reports04(t, rule, spec.Mix, rule), rule)
+		requireReport04(t, rule, spec.Mix, rule)
 	}
 }
 
@@ -54,21 +56,18 @@ func TestWire04ReportsBrokenAssumptions(t *testing.T) {
 		"token-from-backup": "a-token", "grant-by-old-leader": "a-lease", "grant-after-denial": "a-final",
 		"unfinished-line": "a-line",
 	} {
-		require.True(t, reports04(t, "", scenario, assumption), scenario)
+		requireReport04(t, "", scenario, assumption)
 	}
 }
 
-// reports04 returns whether one of the first runs of a client04 with a bug violates property.
-func reports04(t *testing.T, bug, scenario, property string) bool {
+// requireReport04 requires that some run of a client04 with a bug violates property.
+func requireReport04(t *testing.T, bug, scenario, property string) {
 	r := sim.NewRunner(adapter04(bug))
-	for seed := range uint64(500) {
-		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: scenario}})
+	seedtest.Find(t, 10_000, "violates "+property, func(seed uint64) bool {
+		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: scenario, Ops: 40}, FailFast: true})
 		require.NoError(t, err)
-		if res.Property == property {
-			return true
-		}
-	}
-	return false
+		return res.Property == property
+	})
 }
 
 func TestWire04RefusesAnEvenCluster(t *testing.T) {
