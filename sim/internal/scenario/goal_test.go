@@ -22,7 +22,8 @@ func TestEveryScopeHasAGoal(t *testing.T) {
 	}
 }
 
-// Random paths show that a goal can be reached, much sooner than a complete search of a large scope does.
+// Random paths show that a goal can be reached, much sooner than a complete search of a large scope does. A small
+// scope is searched systematically, because its goal may lie on only one random path in a million.
 func TestScopesReachTheirGoals(t *testing.T) {
 	long.Only(t)
 	var missing Goal
@@ -34,6 +35,11 @@ func TestScopesReachTheirGoals(t *testing.T) {
 	})
 
 	for _, scope := range Scopes {
+		if !scope.Large {
+			require.True(t, reaches(&scope, scope.Goal), "no path of %s has: %v", scope.Name, scope.Goal)
+			continue
+		}
+
 		p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
 		what := fmt.Sprintf("reaches the goal of %s: %v", scope.Name, scope.Goal)
 		seedtest.Find(t, 10_000_000, what, func(seed uint64) bool {

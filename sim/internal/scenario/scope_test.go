@@ -15,12 +15,13 @@ import (
 
 // A finder searches a scope for a path that has some events in a given order, possibly with others between them.
 type finder struct {
-	missing []string // the events that the current path still lacks, each a kind, an outcome or a fault
+	missing Goal // the events that the current path still lacks
 	path    []*cluster.Cluster
 	seen    map[string]bool
 }
 
-func (f *finder) observe(e *trace.Event) {
+// nameOf returns the kind, the outcome or the fault of e.
+func nameOf(e *trace.Event) string {
 	name := e.Kind.String()
 	switch e.Kind {
 	case trace.OutcomeReached:
@@ -32,7 +33,11 @@ func (f *finder) observe(e *trace.Event) {
 			name = "leader-check"
 		}
 	}
-	if len(f.missing) > 0 && f.missing[0] == name {
+	return name
+}
+
+func (f *finder) observe(e *trace.Event) {
+	if len(f.missing) > 0 && f.missing[0].Is(e) {
 		f.missing = f.missing[1:]
 	}
 }
@@ -67,6 +72,14 @@ func (f *finder) search(depth int) bool {
 	return false
 }
 
+// reaches reports whether any path of scope reaches goal.
+func reaches(scope *Scenario, goal Goal) bool {
+	p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
+	f := finder{missing: goal, seen: map[string]bool{}}
+	f.at(0).Reset(&p, &choice.Replay{})
+	return f.search(0)
+}
+
 func TestScopesReachTheirSituations(t *testing.T) {
 	for _, c := range []struct{ scope, events string }{
 		{"queue", "acquire-queued busy timed-out"},
@@ -92,10 +105,11 @@ func TestScopesReachTheirSituations(t *testing.T) {
 		t.Run(c.scope, func(t *testing.T) {
 			scope, ok := Find(c.scope)
 			require.True(t, ok)
-			p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
-			f := finder{missing: strings.Fields(c.events), seen: map[string]bool{}}
-			f.at(0).Reset(&p, &choice.Replay{})
-			require.True(t, f.search(0), "no path has %s", c.events)
+			var goal Goal
+			for name := range strings.FieldsSeq(c.events) {
+				goal = append(goal, Milestone{Is: func(e *trace.Event) bool { return nameOf(e) == name }})
+			}
+			require.True(t, reaches(scope, goal), "no path has %s", c.events)
 		})
 	}
 }
