@@ -75,7 +75,22 @@ func (f *finder) search(depth int) bool {
 // reaches reports whether any path of scope reaches goal.
 func reaches(scope *Scenario, goal Goal) bool {
 	p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
-	f := finder{missing: goal, seen: map[string]bool{}}
+	f := finder{seen: map[string]bool{}}
+
+	// A few random paths are only a shortcut: they often find what the systematic search comes to last.
+	for seed := range uint64(500) {
+		var src choice.Seeded
+		src.Reset(seed)
+		f.missing = goal
+		c := f.at(0)
+		for c.Reset(&p, &src); !c.StartedOutOfOrder() && c.Step(); {
+		}
+		if len(f.missing) == 0 {
+			return true
+		}
+	}
+
+	f.missing = goal
 	f.at(0).Reset(&p, &choice.Replay{})
 	return f.search(0)
 }
