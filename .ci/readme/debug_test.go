@@ -91,7 +91,8 @@ func TestDelve(t *testing.T) {
 
 	// With the README's bug, the debugger stops once at the last step of the shrunk run, and nowhere else.
 	mustRun(t, repo, plantBug)
-	debug = "dlv debug ./cmd/ticketsim -- run --checks linearizability --shrink " + shrunkSeed(t, readFile(t, readmeFile))
+	seed := shrunkSeed(t, readFile(t, readmeFile))
+	debug = "dlv debug ./cmd/ticketsim -- run --checks linearizability --shrink " + seed
 	plain := strings.Replace(debug, "dlv debug ./cmd/ticketsim --", "go run ./cmd/ticketsim", 1)
 	report, _ := shell(repo, plain).Output() // The run fails.
 	step := regexp.MustCompile(`in step (\d+),`).FindSubmatch(report)

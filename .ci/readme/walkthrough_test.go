@@ -54,7 +54,7 @@ func shrunkSeed(t *testing.T, readme string) string {
 
 // requireProseFits checks that the output shown in readme supports what the prose around it says.
 func requireProseFits(t *testing.T, readme string) {
-	require.Equal(t, shrunkSeed(t, readme), reportedSeed(readme), "the README must shrink the seed that its sweep reports")
+	require.Equal(t, shrunkSeed(t, readme), reportedSeed(readme), "the README must shrink the reported seed")
 	require.True(t, cause.MatchString(readme), "the shrunk run does not match %s", cause)
 }
 
