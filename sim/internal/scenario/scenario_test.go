@@ -56,11 +56,7 @@ func TestFind(t *testing.T) {
 func TestDrawsReplay(t *testing.T) {
 	forEachRun(t, long.N[uint64](50, 500), func(t *testing.T, s Scenario, p cluster.Params, draws []choice.Draw) {
 		require.Equal(t, len(draws), choice.ScenarioDraws(draws))
-		seen := map[string]bool{}
-		for _, d := range draws {
-			require.False(t, seen[d.Name], "%s is drawn twice", d.Name)
-			seen[d.Name] = true
-		}
+		requireUniqueNames(t, draws)
 
 		var replay choice.Replay
 		replay.Reset(draws)
@@ -68,6 +64,32 @@ func TestDrawsReplay(t *testing.T) {
 		require.Nil(t, replay.Divergence())
 		require.Zero(t, replay.Left())
 	})
+}
+
+// Crowds and stragglers both call mostlyAlone. TestDrawsReplay has too few seeds to combine them reliably.
+func TestCrowdWithStragglersRepeatsNoDraw(t *testing.T) {
+	s, _ := Find("capacity")
+	var draws []choice.Draw
+	isOn := func(name string) bool {
+		return slices.ContainsFunc(draws, func(d choice.Draw) bool { return d.Name == name && d.Value > 0 })
+	}
+	seedtest.Find(t, 1_000_000, "has a crowd and stragglers", func(seed uint64) bool {
+		var src choice.Seeded
+		src.Reset(seed)
+		recorder := choice.Recorder{Source: &src}
+		s.Draw(&recorder, core.Default, spec.Spec{})
+		draws = recorder.Draws
+		return isOn("scenario.crowd-of-hundreds") && isOn("scenario.stragglers")
+	})
+	requireUniqueNames(t, draws)
+}
+
+func requireUniqueNames(t *testing.T, draws []choice.Draw) {
+	seen := map[string]bool{}
+	for _, d := range draws {
+		require.False(t, seen[d.Name], "%s is drawn twice", d.Name)
+		seen[d.Name] = true
+	}
 }
 
 func TestParamsAreConsistent(t *testing.T) {
