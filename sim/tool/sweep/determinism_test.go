@@ -123,22 +123,28 @@ func TestRuleComesBeforeDeterminism(t *testing.T) {
 	first := findings[0].Example
 	require.Equal(t, "match", first.Property)
 
-	// The sweep's example is its shortest failure, which may leave nothing to shrink.
-	seedtest.Find(t, 1000, "fails after step 80", func(seed uint64) bool {
-		_, first = record(t, sweep.NewSession(a), seed, shortRun)
-		return first.Fails() && first.Step > 80
-	})
-
-	// Neither the recording nor the shrinker is misled by what their earlier runs have left in the clients.
+	// The recording is not misled by what earlier runs have left in the clients.
 	s := sweep.NewSession(a)
 	for range 2 {
-		file, res, err := replay.Record(s, first.Seed, sweep.ConfigOf(&first))
+		_, res, err := replay.Record(s, first.Seed, sweep.ConfigOf(&first))
 		require.NoError(t, err)
 		require.Equal(t, first.Step, res.Step)
+	}
+
+	// Nor is the shrinker. Its small budget does not shorten every failure, so look for one that it does.
+	seedtest.Find(t, 300, "has a failure that shrinks", func(seed uint64) bool {
+		_, res := record(t, sweep.NewSession(a), seed, shortRun)
+		if !res.Fails() {
+			return false
+		}
+		file, _, err := replay.Record(s, seed, sweep.ConfigOf(&res))
+		require.NoError(t, err)
 		short, _, err := s.Shrink(t.Context(), file)
 		require.NoError(t, err)
-		require.Less(t, short.Step, file.Step)
-	}
+		_, fresh, _ := short.Replay(sweep.NewSession(a), sim.Config{})
+		require.True(t, short.Expects(fresh), "the shrunk run must also fail with new clients")
+		return short.Step < file.Step
+	})
 }
 
 func TestSimulatorIsBlamed(t *testing.T) {
