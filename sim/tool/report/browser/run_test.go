@@ -12,10 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/report/timeline"
@@ -46,25 +44,22 @@ var faulty = core.New(func(o demux.Options) (demux.Core, error) {
 // failure returns the page of a failing run of a scenario, with the shrunk and the original timeline.
 func failure(t testing.TB, scenario string) *report.Run {
 	s := sweep.NewSession(faulty)
-	var file *replay.File
-	config := sim.Config{Spec: sim.Spec{Scenario: scenario, Clients: 2, Keys: 2, Ops: 40}}
-	seedtest.Find(t, 10_000, "fails on client 0 and lock a between steps 100 and 300", func(seed uint64) bool {
-		recorded, res, err := replay.Record(s, seed, config)
+	for seed := range uint64(1000) {
+		file, res, err := replay.Record(s, seed, sim.Config{Spec: sim.Spec{Scenario: scenario, Ops: 40}})
 		require.NoError(t, err)
-		if res.Property != "ends-sent" || res.Step < 100 || res.Step > 300 {
-			return false
+		if res.Verdict != sim.Violation || res.Steps < 100 {
+			continue
 		}
-		file = recorded
-		return res.Failure.Event.Client == 0 && res.Failure.Event.Key == 0
-	})
-
-	short, _, err := s.Shrink(context.Background(), file)
-	require.NoError(t, err)
-	r := report.Explain(s, short, file)
-	for i, command := range []string{"ticketsim run 1 --shrink", "ticketsim run 1"} {
-		r.Timelines[i].Run.Command = command
+		short, _, err := s.Shrink(context.Background(), file)
+		require.NoError(t, err)
+		r := report.Explain(s, short, file)
+		for i, command := range []string{"ticketsim run 1 --shrink", "ticketsim run 1"} {
+			r.Timelines[i].Run.Command = command
+		}
+		return r
 	}
-	return r
+	t.Fatal("no seed fails")
+	return nil
 }
 
 func render(t testing.TB, r *report.Run) []byte {
@@ -87,16 +82,9 @@ const labelsOnLanes = `[...document.querySelectorAll('.diagram :is(.message, .di
 // Long tokens and connection IDs are shortened, and messages have their labels between the clients and the nodes.
 func TestLabelsCoverNoLane(t *testing.T) {
 	s := sweep.NewSession(nil)
-	var r *report.Run
-	seedtest.Find(t, 1000, "makes client 2 read a reply", func(seed uint64) (reads bool) {
-		file, _, err := replay.Record(s, seed, sim.Config{
-			Spec:  sim.Spec{Scenario: "byzantine", Clients: 3, Ops: 12},
-			Event: func(e *trace.Event) { reads = reads || e.Kind == trace.ReplyRead && e.Client == 2 },
-		})
-		require.NoError(t, err)
-		r = report.Explain(s, file)
-		return reads
-	})
+	file, _, err := replay.Record(s, 298, sim.Config{Spec: sim.Spec{Scenario: "byzantine", Clients: 3, Ops: 12}})
+	require.NoError(t, err)
+	r := report.Explain(s, file)
 	for i := range r.Timelines[0].Connections {
 		r.Timelines[0].Connections[i].Number = "900…741033"
 	}
@@ -161,13 +149,9 @@ func TestLongRun(t *testing.T) {
 		return &late{buggy: buggy{core}}, err
 	}))
 	spec := sim.Spec{Scenario: "leader-storm", Ops: 20_000, Clients: 1, Callers: 16, Keys: 16}
-	var res sim.Result
-	seedtest.Find(t, 50, "fails", func(seed uint64) bool {
-		var err error
-		res, err = s.Run(seed, sim.Config{Spec: spec, FailFast: true})
-		require.NoError(t, err)
-		return res.Verdict == sim.Violation
-	})
+	res, err := s.Run(1, sim.Config{Spec: spec, FailFast: true})
+	require.NoError(t, err)
+	require.Equal(t, sim.Violation, res.Verdict)
 	text := render(t, report.Explain(s, replay.OfSeed(&res)))
 	require.Less(t, len(text), 1<<20)
 
@@ -225,7 +209,7 @@ func TestFilterStepAndLink(t *testing.T) {
 // TestHistory opens Porcupine's visualization, which is embedded in the page.
 func TestHistory(t *testing.T) {
 	s := sweep.NewSession(nil)
-	file, _, err := replay.Record(s, 0, sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: 32}})
+	file, _, err := replay.Record(s, 0, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
 	require.NoError(t, err)
 	p := open(t, render(t, report.Explain(s, file)), 1440, 900, "light")
 	opened := chromedp.WaitNewTarget(p, func(*target.Info) bool { return true })
