@@ -91,8 +91,7 @@ func TestDelve(t *testing.T) {
 
 	// With the README's bug, the debugger stops once at the last step of the shrunk run, and nowhere else.
 	mustRun(t, repo, plantBug)
-	seed := shrunkSeed(t, readFile(t, readmeFile))
-	debug = "dlv debug ./cmd/ticketsim -- run --checks linearizability --shrink " + seed
+	debug = "dlv debug ./cmd/ticketsim -- run " + shrinkArgs(t, readFile(t, readmeFile))
 	plain := strings.Replace(debug, "dlv debug ./cmd/ticketsim --", "go run ./cmd/ticketsim", 1)
 	report, _ := shell(repo, plain).Output() // The run fails.
 	step := regexp.MustCompile(`in step (\d+),`).FindSubmatch(report)

@@ -87,7 +87,7 @@ func TestExamples(t *testing.T) {
 
 	var png string
 	if *update {
-		png = screenshot(t, repo, shrunkSeed(t, readme))
+		png = screenshot(t, repo, shrinkArgs(t, readme))
 	}
 
 	// The only shell block of the page for contributors renames the module, so it comes last.

@@ -17,13 +17,13 @@ const (
 	removeBug = "git apply -R cmd/mutants/example.patch"
 
 	walkthroughSeeds = 30 // the length of its sweep
-	rangesMax        = 100
+	rangesMax        = 30 // About half of all ranges fit, thanks to the sweep's --callers and --faults.
 )
 
 // These match the walkthrough's commands. The groups are the text before the seeds, the seeds, and the rest.
 var (
-	sweepCommand  = regexp.MustCompile(`(?m)^(\$ .* sweep --seeds )(\d+\.\.\d+)( --checks linearizability\n)`)
-	shrinkCommand = regexp.MustCompile(`(?m)^(\$ .* run )(\d+)( --checks linearizability --shrink .*\n)`)
+	sweepCommand  = regexp.MustCompile(`(?m)^(\$ .* sweep --seeds )(\d+\.\.\d+)( --checks linearizability .*\n)`)
+	shrinkCommand = regexp.MustCompile(`(?m)^(\$ .* run )(\d+)( --checks linearizability .*--shrink .*\n)`)
 )
 
 // These match the output that the README's prose and .github/history.svg describe. Change them together.
@@ -50,6 +50,13 @@ func shrunkSeed(t *testing.T, readme string) string {
 	m := shrinkCommand.FindStringSubmatch(readme)
 	require.NotNil(t, m, "the README has no command that matches %s", shrinkCommand)
 	return m[2]
+}
+
+// shrinkArgs returns the seed and the flags of the walkthrough's run command.
+func shrinkArgs(t *testing.T, readme string) string {
+	seed := shrunkSeed(t, readme)
+	flags, _, _ := strings.Cut(shrinkCommand.FindStringSubmatch(readme)[3], " |")
+	return seed + flags
 }
 
 // requireProseFits checks that the output shown in readme supports what the prose around it says.
@@ -82,8 +89,8 @@ func reseed(t *testing.T, repo, readme string) string {
 	return ""
 }
 
-// screenshot returns a PNG of the HTML page for the walkthrough's seed, or "" if no browser is installed.
-func screenshot(t *testing.T, repo, seed string) string {
+// screenshot returns a PNG of the HTML page for a run with the walkthrough's bug, or "" if no browser is installed.
+func screenshot(t *testing.T, repo, args string) string {
 	browser, err := exec.LookPath("chromium")
 	if err != nil {
 		browser, err = exec.LookPath("google-chrome")
@@ -95,9 +102,10 @@ func screenshot(t *testing.T, repo, seed string) string {
 	mustRun(t, repo, plantBug)
 	defer mustRun(t, repo, removeBug)
 
+	args = strings.Replace(args, " --checks linearizability", "", 1) // The manual shows the violation of a rule.
 	dir := t.TempDir()
 	page, png := filepath.Join(dir, "run.html"), filepath.Join(dir, "run.png")
-	mustRun(t, repo, fmt.Sprintf("! go run ./cmd/ticketsim run %s --shrink --html '%s'", seed, page))
+	mustRun(t, repo, fmt.Sprintf("! go run ./cmd/ticketsim run %s --html '%s'", args, page))
 	require.FileExists(t, page)
 
 	out, err := exec.Command(browser, "--headless", "--no-sandbox", "--hide-scrollbars", "--window-size=1400,900",
