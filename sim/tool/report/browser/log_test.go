@@ -8,6 +8,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
@@ -30,10 +31,10 @@ func TestLog(t *testing.T) {
 	a.New = func() adapter.Client { return &chatty{Client: faulty.New()} }
 	s := sweep.NewSession(&a)
 	var res sim.Result
-	for seed := uint64(0); res.Verdict != sim.Violation || res.Steps < 100; seed++ {
-		require.Less(t, seed, uint64(1000), "no seed fails")
+	seedtest.Find(t, 1000, "fails after 100 steps", func(seed uint64) bool {
 		res, _ = s.Run(seed, sim.Config{Spec: sim.Spec{Scenario: "swarm", Ops: 40, Clients: 1}, FailFast: true})
-	}
+		return res.Verdict == sim.Violation && res.Steps >= 100
+	})
 
 	p := open(t, render(t, report.Explain(s, replay.OfSeed(&res))), 1440, 900, "light")
 	const countLinesJS = `document.querySelectorAll('li.log').length`

@@ -12,8 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/report/timeline"
@@ -41,25 +43,26 @@ var faulty = core.New(func(o demux.Options) (demux.Core, error) {
 	return &buggy{core}, err
 })
 
-// failure returns the page of a failing run of a scenario, with the shrunk and the original timeline.
+// failure returns the page of a run that violates ends-sent, with the shrunk and the original timeline. The original
+// is long enough to have filters.
 func failure(t testing.TB, scenario string) *report.Run {
 	s := sweep.NewSession(faulty)
-	for seed := range uint64(1000) {
-		file, res, err := replay.Record(s, seed, sim.Config{Spec: sim.Spec{Scenario: scenario, Ops: 40}})
+	var file *replay.File
+	config := sim.Config{Spec: sim.Spec{Scenario: scenario, Clients: 2, Keys: 2, Ops: 40}}
+	seedtest.Find(t, 10_000, "violates ends-sent between steps 150 and 300", func(seed uint64) bool {
+		recorded, res, err := replay.Record(s, seed, config)
 		require.NoError(t, err)
-		if res.Verdict != sim.Violation || res.Steps < 100 {
-			continue
-		}
-		short, _, err := s.Shrink(context.Background(), file)
-		require.NoError(t, err)
-		r := report.Explain(s, short, file)
-		for i, command := range []string{"ticketsim run 1 --shrink", "ticketsim run 1"} {
-			r.Timelines[i].Run.Command = command
-		}
-		return r
+		file = recorded
+		return res.Property == "ends-sent" && 150 <= res.Step && res.Step <= 300
+	})
+
+	short, _, err := s.Shrink(context.Background(), file)
+	require.NoError(t, err)
+	r := report.Explain(s, short, file)
+	for i, command := range []string{"ticketsim run 1 --shrink", "ticketsim run 1"} {
+		r.Timelines[i].Run.Command = command
 	}
-	t.Fatal("no seed fails")
-	return nil
+	return r
 }
 
 func render(t testing.TB, r *report.Run) []byte {
@@ -82,9 +85,16 @@ const labelsOnLanes = `[...document.querySelectorAll('.diagram :is(.message, .di
 // Long tokens and connection IDs are shortened, and messages have their labels between the clients and the nodes.
 func TestLabelsCoverNoLane(t *testing.T) {
 	s := sweep.NewSession(nil)
-	file, _, err := replay.Record(s, 298, sim.Config{Spec: sim.Spec{Scenario: "byzantine", Clients: 3, Ops: 12}})
-	require.NoError(t, err)
-	r := report.Explain(s, file)
+	var r *report.Run
+	seedtest.Find(t, 1000, "makes client 2 read a reply", func(seed uint64) (reads bool) {
+		file, _, err := replay.Record(s, seed, sim.Config{
+			Spec:  sim.Spec{Scenario: "byzantine", Clients: 3, Ops: 12},
+			Event: func(e *trace.Event) { reads = reads || e.Kind == trace.ReplyRead && e.Client == 2 },
+		})
+		require.NoError(t, err)
+		r = report.Explain(s, file)
+		return reads
+	})
 	for i := range r.Timelines[0].Connections {
 		r.Timelines[0].Connections[i].Number = "900…741033"
 	}
@@ -149,9 +159,13 @@ func TestLongRun(t *testing.T) {
 		return &late{buggy: buggy{core}}, err
 	}))
 	spec := sim.Spec{Scenario: "leader-storm", Ops: 20_000, Clients: 1, Callers: 16, Keys: 16}
-	res, err := s.Run(1, sim.Config{Spec: spec, FailFast: true})
-	require.NoError(t, err)
-	require.Equal(t, sim.Violation, res.Verdict)
+	var res sim.Result
+	seedtest.Find(t, 50, "fails", func(seed uint64) bool {
+		var err error
+		res, err = s.Run(seed, sim.Config{Spec: spec, FailFast: true})
+		require.NoError(t, err)
+		return res.Verdict == sim.Violation
+	})
 	text := render(t, report.Explain(s, replay.OfSeed(&res)))
 	require.Less(t, len(text), 1<<20)
 
@@ -172,20 +186,41 @@ func TestLongRun(t *testing.T) {
 	}
 }
 
+// countByView returns the number of events that each filter must show, by the filter's label.
+func countByView(run *timeline.Timeline) map[string]int {
+	counts := map[string]int{}
+	for _, e := range run.Events {
+		if e.N == 0 {
+			continue
+		}
+		counts["everything"]++
+		if e.Causal {
+			counts["what led to it"]++
+		}
+		if e.Client != "" {
+			counts["client "+e.Client]++
+		}
+		if e.Lock != "" {
+			counts["lock "+e.Lock]++
+		}
+	}
+	return counts
+}
+
 func TestFilterStepAndLink(t *testing.T) {
 	r := failure(t, "swarm")
 	p := open(t, render(t, r), 1440, 900, "light")
 	p.click("the original run")
 	require.Contains(t, eval[string](p, `document.querySelector('.strip').textContent`), "0.00")
-	causal := eval[int](p, countEventsJS)
-	require.Less(t, causal, 100)
-	p.click("client 0")
-	require.Greater(t, eval[int](p, countEventsJS), causal)
-	p.click("lock a")
-	require.NotZero(t, eval[int](p, countEventsJS))
+	views := countByView(r.Timelines[1])
+	causal := views["what led to it"]
+	require.Less(t, causal, views["everything"])
+	require.Equal(t, causal, eval[int](p, countEventsJS))
+	for view, want := range views {
+		p.click(view)
+		require.Equal(t, want, eval[int](p, countEventsJS), view)
+	}
 	p.click("everything")
-	all := eval[int](p, countEventsJS)
-	require.Greater(t, all, 100)
 
 	p.press(kb.ArrowUp, kb.ArrowUp, kb.ArrowDown)
 	at := eval[string](p, `document.activeElement.id`)
@@ -209,7 +244,7 @@ func TestFilterStepAndLink(t *testing.T) {
 // TestHistory opens Porcupine's visualization, which is embedded in the page.
 func TestHistory(t *testing.T) {
 	s := sweep.NewSession(nil)
-	file, _, err := replay.Record(s, 0, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
+	file, _, err := replay.Record(s, 0, sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: 32}})
 	require.NoError(t, err)
 	p := open(t, render(t, report.Explain(s, file)), 1440, 900, "light")
 	opened := chromedp.WaitNewTarget(p, func(*target.Info) bool { return true })
