@@ -11,6 +11,7 @@ import (
 	"ticketing/checker"
 	"ticketing/client"
 	"ticketing/client/clienttest"
+	"ticketing/model"
 	"ticketing/sim/simtest/long"
 )
 
@@ -30,6 +31,16 @@ func inBubble(t *testing.T, name string, nodes int, test func(*testing.T, *clien
 func freeze(s *clienttest.Server) { s.SetStall(0, clienttest.BeforeChallenge) }
 
 func depose(s *clienttest.Server) { s.SetLeader(-1) }
+
+// lastReply returns the time from the start of a run to its last reply, or 0 if there was none.
+func lastReply(ops []model.Op) (last time.Duration) {
+	for _, op := range ops {
+		if op.Outcome != model.NotSent && op.Outcome != model.Indeterminate {
+			last = max(last, time.Duration(op.Return.At))
+		}
+	}
+	return last
+}
 
 func TestOutage(t *testing.T) {
 	deaths := []struct {
@@ -66,8 +77,10 @@ func TestOutage(t *testing.T) {
 				if death.want != nil {
 					require.ErrorIs(t, r.Outage.Err, death.want)
 				}
-				require.Positive(t, r.Outage.After)
-				require.WithinDuration(t, began.Add(r.Outage.After), r.Outage.LastReply, time.Millisecond)
+				require.Equal(t, lastReply(r.History.Ops), r.Outage.After)
+				if r.Outage.After > 0 { // In rare runs, no call gets a reply before the outage.
+					require.WithinDuration(t, began.Add(r.Outage.After), r.Outage.LastReply, time.Millisecond)
+				}
 				require.Equal(t, checker.Pass, checker.Check(r.History).Verdict)
 			})
 		}
