@@ -78,6 +78,22 @@ func TestOnlyFailuresHaveCommands(t *testing.T) {
 	}
 }
 
+// The mix never selects an outage, so no command may omit this scenario, whatever the seed.
+func TestCommandsKeepTheScenario(t *testing.T) {
+	const want = "ticketsim run 7 --scenario no-outage"
+	c := &sweep.Chunk{Spec: sim.Spec{Scenario: "no-outage", Known: "match=1%"}}
+	c.Seeds = 20
+	c.Summary.Scorecard[rule.Match] = summary.Tally{Checked: 20, Exercised: 20, Broken: 10, FirstSeed: 7}
+	c.Violations = map[string]sweep.Occurrences{"match": {Runs: 10, FirstSeed: 7}}
+	c.Findings = []sweep.Finding{{ID: "values", Runs: 1, Example: sim.Result{Seed: 7, Spec: c.Spec}}}
+	require.Contains(t, ScorecardText(c), want)
+	require.Contains(t, fmt.Sprint(knownRows(c)), want)
+
+	var announced strings.Builder
+	(&Announcer{Out: &announced}).Update(c)
+	require.Regexp(t, "^found values .*"+want+".*\nfound match .*"+want, announced.String())
+}
+
 func TestScenarioRowsAreCounts(t *testing.T) {
 	total, err := sweep.Run(t.Context(), sweep.Options{Spec: sim.Spec{Ops: 4}, Seeds: sweep.Range{To: 30}, Workers: 1})
 	require.NoError(t, err)
