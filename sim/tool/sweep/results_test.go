@@ -81,6 +81,18 @@ func TestOtherDirectoriesExcuseNoViolation(t *testing.T) {
 	require.Equal(t, []string{"match"}, merged(t, often, clean).Totals()[0].NewViolations())
 }
 
+func TestTooFrequentNeedsTenRunsAndThreeTimesTheShare(t *testing.T) {
+	tooFrequent := func(known spec.Known, runs uint64) bool {
+		c := Chunk{Spec: sim.Spec{Known: known}, Sum: Sum{Seeds: 100}}
+		c.addViolation("match", Occurrences{Runs: runs})
+		return c.TooFrequent("match")
+	}
+	require.False(t, tooFrequent("match=10%", 30))
+	require.True(t, tooFrequent("match=10%", 31))
+	require.False(t, tooFrequent("match=1%", 9))
+	require.True(t, tooFrequent("match=1%", 10))
+}
+
 func TestSharesAreThoseOfAllBuilds(t *testing.T) {
 	first := sweepOf("match=10%", Range{To: 6}, Range{To: 6})
 	second := sweepOf("match=10%", Range{From: 6, To: 12}, Range{To: 12})
