@@ -188,6 +188,16 @@ func TestWaitsOutlastTheLimitOfProgress(t *testing.T) {
 	}
 }
 
+// A dial fails with this fault whenever the network has no free connection, so a rate of zero does not prevent it.
+func TestTurningOffNoConnectionAddsConnections(t *testing.T) {
+	calm, _ := Find("calm")
+	conns := func(faults string) int {
+		return calm.Draw(&choice.Replay{}, core.Default, spec.Spec{Faults: faults}).Net.Conns
+	}
+	require.Greater(t, conns("client.no-connection=0"), conns(""))
+	require.Greater(t, conns("net.black-hole=0.5,others=0"), conns(""))
+}
+
 func TestScenariosFitAProcess(t *testing.T) {
 	a := &adapter.Adapter{Traits: func(any) trace.Traits { return trace.Traits{Sockets: true, Regrant: true} }}
 	word := regexp.MustCompile(`^[^\pZ\pC]+$`)
