@@ -3,6 +3,7 @@ package sim_test
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"testing"
 	"unicode/utf8"
 
@@ -76,7 +77,7 @@ func keyFlaw(frame []byte) string {
 	return "key: carriage return"
 }
 
-// A slow client reads every kind of bad frame in at least one in 100 seeds of the mix.
+// A slow client reads every kind of bad frame in at least one in 50 seeds of the mix, or one in 100 for a challenge.
 func TestSlowClientMeetsBadFramesEarly(t *testing.T) {
 	t.Parallel()
 	slow := *core.Default
@@ -85,7 +86,7 @@ func TestSlowClientMeetsBadFramesEarly(t *testing.T) {
 
 	runs := map[string]uint64{}
 	defer func() { t.Log("runs with each flaw:", runs) }()
-	seedtest.Find(t, 20_000, "brings every flaw to one in 100 runs", func(seed uint64) bool {
+	seedtest.Find(t, 5000, "brings every flaw to its required rate", func(seed uint64) bool {
 		if name := scenario.Mixed(seed); name != "swarm" && name != "byzantine" {
 			return false // The other scenarios add much time and few bad frames.
 		}
@@ -102,7 +103,13 @@ func TestSlowClientMeetsBadFramesEarly(t *testing.T) {
 			runs[flaw]++
 		}
 
-		want := max(long.N[uint64](5, 25), 1+seed/100)
-		return !slices.ContainsFunc(frameFlaws, func(flaw string) bool { return runs[flaw] < want })
+		// The search ends at its first success, so a low minimum or rate would let rare flaws pass by chance.
+		want := max(long.N[uint64](10, 50), 1+seed/50)
+		return !slices.ContainsFunc(frameFlaws, func(flaw string) bool {
+			if strings.HasPrefix(flaw, "challenge") {
+				return runs[flaw] < want/2
+			}
+			return runs[flaw] < want
+		})
 	})
 }

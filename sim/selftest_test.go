@@ -22,7 +22,7 @@ import (
 func TestSelfTestGoesOn(t *testing.T) {
 	r := NewRunner(nil)
 	rejected := uint64(0)
-	seedtest.Find(t, 1000, "brings the rejected histories above one in four", func(seed uint64) bool {
+	seedtest.Find(t, 1000, "brings the rejected histories above one in two", func(seed uint64) bool {
 		c := Config{Spec: Spec{Scenario: "held-grant-not-found"}}
 		whole, err := r.Run(seed, c)
 		require.NoError(t, err)
@@ -34,7 +34,7 @@ func TestSelfTestGoesOn(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, whole.SameRun(&fast))
 		require.Equal(t, whole.Summary, fast.Summary)
-		return rejected > max(5, seed/4)
+		return rejected > max(15, seed/2) // About two in three are rejected.
 	})
 }
 
