@@ -77,7 +77,7 @@ func TestRests(t *testing.T) {
 		}})
 		require.NoError(t, err)
 		require.False(t, res.Fails(), res.Evidence)
-		return rests > 20
+		return seed >= 20 && rests > 20
 	})
 }
 
@@ -105,7 +105,7 @@ func TestCallersActDuringPreemptions(t *testing.T) {
 		}})
 		require.NoError(t, err)
 		require.False(t, res.Fails(), res.Evidence)
-		return len(missing) == 0 && acquiresDuringClose > 0
+		return seed >= 20 && len(missing) == 0 && acquiresDuringClose > 0
 	})
 }
 
@@ -133,7 +133,7 @@ func TestLateCancelFollowsEveryKindOfCall(t *testing.T) {
 				}
 			}})
 			require.NoError(t, err)
-			return cancelled[o]
+			return seed >= 20 && cancelled[o]
 		})
 	}
 }

@@ -85,7 +85,7 @@ func TestBrokenNodesSendAtMostAChallenge(t *testing.T) {
 		})
 		require.LessOrEqual(t, len(silent), 2)
 		found += len(silent)
-		return found > 10
+		return seed >= 50 && found > 10
 	})
 }
 
