@@ -14,7 +14,7 @@ import (
 
 const manualFile = "../../cmd/ticketsim/README.md"
 
-var delve = flag.Bool("delve", false, "install Delve, and run the recipe of the manual with it")
+var delve = flag.Bool("delve", false, "install Delve and run the manual's debugging instructions")
 
 // recipe returns the first code block of the manual that contains the given text.
 func recipe(t *testing.T, text string) string {
@@ -27,7 +27,7 @@ func recipe(t *testing.T, text string) string {
 	return ""
 }
 
-// TestCoverage runs the manual's recipe for coverage, with a sweep and with a search.
+// TestCoverage runs the manual's coverage instructions with both a sweep and the model checker.
 func TestCoverage(t *testing.T) {
 	t.Parallel()
 	sweep := strings.ReplaceAll(recipe(t, "GOCOVERDIR"), "bin/", t.TempDir()+"/")
@@ -47,10 +47,10 @@ func TestCoverage(t *testing.T) {
 	}
 }
 
-// TestDelve runs the manual's recipe for a debugger, and the variations of it that the manual promises.
+// TestDelve runs the manual's debugging instructions, including the variations the manual mentions.
 func TestDelve(t *testing.T) {
 	if !*delve {
-		t.Skip("it compiles Delve, and the tool without optimization; .ci/selftest runs it with -delve")
+		t.Skip("slow: builds Delve and an unoptimized ticketsim; .ci/selftest runs it with -delve")
 	}
 	repo := filepath.Join(t.TempDir(), "ticketing")
 	require.NoError(t, os.CopyFS(repo, os.DirFS("../..")))
@@ -70,11 +70,11 @@ func TestDelve(t *testing.T) {
 	install, debug := commands[0], commands[1]
 	mustRun(t, repo, install)
 
-	// session starts Delve with a shell command, types into it, and returns all that is printed.
+	// session starts Delve with a shell command, feeds it input and returns its combined output.
 	session := func(command, typed string) string {
 		c := shell(repo, strings.Replace(command, "dlv ", "dlv --allow-non-terminal-interactive ", 1))
 		c.Stdin = strings.NewReader(typed)
-		out, _ := c.CombinedOutput() // The output says more than the status.
+		out, _ := c.CombinedOutput() // The output is more informative than the exit status.
 		return string(out)
 	}
 	const inCore = `\[Breakpoint \d\] ticketing/client/demux\.\(\*Machine\)\.Step\(\)`
@@ -85,7 +85,7 @@ func TestDelve(t *testing.T) {
 	require.Regexp(t, inCore, session("dlv debug ./cmd/ticketsim -- run seeds/calm.replay", toCore))
 	require.Regexp(t, inCore, session("dlv test ./seeds -- -test.run Corpus/calm", toCore))
 
-	// Unlike the files with a coverage goal, a new one goes straight to a worker process.
+	// A new replay file has no coverage goal, so it would normally run only in a worker process.
 	mustRun(t, repo, "go run ./cmd/ticketsim run 1 --record seeds/new.replay")
 	require.Regexp(t, inCore, session("dlv test ./seeds -- -test.run Corpus/new", toCore))
 

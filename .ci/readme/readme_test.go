@@ -16,26 +16,29 @@ import (
 )
 
 const (
-	readmeFile     = "../../README.md"
-	screenshotFile = "../../.github/run-page.png"
+	readmeFile      = "../../README.md"
+	clientGuideFile = "../../client/README.md"
+	screenshotFile  = "../../.github/run-page.png"
 )
 
-// guides are the other documents with examples. Their output is not shown.
-var guides = []string{"../../client/README.md", manualFile}
+// guides lists the other documents that contain examples. They do not show command output.
+var guides = []string{clientGuideFile, manualFile}
 
 var update = flag.Bool("update", false, "rewrite the output shown in README.md, and the screenshot")
 
 var (
-	// example matches a code block, whose groups are its language and its text, or else code within a line.
+	// example matches a fenced code block or inline code. Its groups are the block's language, the block's text and the
+	// inline code.
 	example = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```\n|`([^`\n]+)`")
-	// inlineCommand matches the code within a line that is a whole command. A night without a limit takes eight hours.
+	// inlineCommand matches inline code that is a complete command. It matches .ci/nightly only with SWEEP_FOR set,
+	// because the default run takes eight hours.
 	inlineCommand = regexp.MustCompile(`^(go run \./cmd/|go test \./seeds|SWEEP_FOR=)`)
 
 	// timing matches the output that differs between two runs of a command.
-	timing = regexp.MustCompile(`\([^()]*/s, hash|histories in .*`)
+	timing = regexp.MustCompile(`\([^()]*/s, hash`)
 )
 
-// shorten makes the long commands of the README take seconds, and fills in its placeholder.
+// shorten rewrites the README's long-running commands so that they finish in seconds.
 var shorten = strings.NewReplacer(
 	"0..1000000", "0..100",
 	"--for 10m", "--for 1s",
@@ -47,8 +50,8 @@ var shorten = strings.NewReplacer(
 	"go test ./...", "go list -deps -test ./...",
 )
 
-// TestExamples runs the commands of the README in the order in which they stand, in one copy of the repository. Console
-// blocks must print what they show, and all other commands must succeed.
+// TestExamples runs the README's commands in order in a single copy of the repository. Console blocks must produce the
+// output shown, and all other commands must succeed.
 //
 // With -update, it rewrites the console blocks instead, but only after every other check has passed.
 func TestExamples(t *testing.T) {
@@ -56,7 +59,7 @@ func TestExamples(t *testing.T) {
 	readme := readFile(t, readmeFile)
 	repo := filepath.Join(t.TempDir(), "ticketing")
 	require.NoError(t, os.CopyFS(repo, os.DirFS("../..")))
-	// A history of its own makes the copy the same whatever has been committed in the original.
+	// Start a fresh git history so that the test does not depend on what is committed in the original.
 	mustRun(t, repo, "rm -rf .git findings && git init -q && git config user.name test && "+
 		"git config user.email test@example.com && git add . && git commit -qm start")
 
@@ -75,6 +78,9 @@ func TestExamples(t *testing.T) {
 			}
 		case language == "sh":
 			mustRun(t, repo, "set -e\n"+shorten.Replace(code))
+		case language == "go": // an excerpt from the client guide, which TestGuides compiles
+			unindent := strings.NewReplacer("\t", "").Replace
+			require.Contains(t, unindent(readFile(t, clientGuideFile)), unindent(code))
 		case inlineCommand.MatchString(inline):
 			mustRun(t, repo, shorten.Replace(inline))
 		}
@@ -82,15 +88,15 @@ func TestExamples(t *testing.T) {
 	requireProseFits(t, readme)
 
 	summary := readFile(t, filepath.Join(repo, "findings/summary.md"))
-	require.Contains(t, summary, "step sweep passed", "the report must be that of the night")
-	require.Contains(t, summary, "## Passed", "go run and the night have different builds, which is no fault")
+	require.Contains(t, summary, "step sweep passed", "the report must come from the nightly run")
+	require.Contains(t, summary, "## Passed", "different builds from go run and .ci/nightly must not fail the report")
 
 	var png string
 	if *update {
 		png = screenshot(t, repo, shrinkArgs(t, readme))
 	}
 
-	// The only shell block of the page for contributors renames the module, so it comes last.
+	// Run CONTRIBUTING.md last, because its only shell block renames the module.
 	for _, m := range example.FindAllStringSubmatch(readFile(t, "../../.github/CONTRIBUTING.md"), -1) {
 		if language, code := m[1], m[2]; language == "sh" {
 			mustRun(t, repo, "set -e\n"+shorten.Replace(code))
@@ -105,8 +111,8 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// TestGuides checks that the commands in the sh blocks of the guides parse, and that their Go blocks work in a module
-// that depends on this one.
+// TestGuides checks that the commands in the guides' sh blocks parse and that their Go blocks work in a module that
+// depends on this one.
 func TestGuides(t *testing.T) {
 	t.Parallel()
 	repo, err := filepath.Abs("../..")
@@ -145,8 +151,8 @@ var (
 	notWord = regexp.MustCompile(`[^\w -]`)
 )
 
-// TestDocuments checks that every relative link in every document leads to a file and, if it names one, a heading. It
-// also checks that prose is wrapped.
+// TestDocuments checks that every relative Markdown link points to an existing file and, if it has an anchor, an
+// existing heading. It also checks that prose is wrapped.
 func TestDocuments(t *testing.T) {
 	require.NoError(t, filepath.WalkDir("../..", func(name string, _ os.DirEntry, err error) error {
 		if err != nil || filepath.Ext(name) != ".md" {
@@ -169,7 +175,7 @@ func TestDocuments(t *testing.T) {
 	}))
 }
 
-// requireWrapped fails if a line is longer than 120 columns. The rows of tables and blocks of code cannot be wrapped.
+// requireWrapped fails if a line exceeds 120 columns. It skips table rows and code blocks, which cannot be wrapped.
 func requireWrapped(t *testing.T, name, text string) {
 	inCode := false
 	for i, line := range strings.Split(text, "\n") {

@@ -16,8 +16,8 @@ const (
 	plantBug  = "git apply cmd/mutants/example.patch"
 	removeBug = "git apply -R cmd/mutants/example.patch"
 
-	walkthroughSeeds = 30 // the length of its sweep
-	rangesMax        = 30 // About half of all ranges fit, thanks to the sweep's --callers and --faults.
+	walkthroughSeeds = 30 // number of seeds in the walkthrough's sweep
+	rangesMax        = 30 // seed ranges to try; about half work, thanks to the sweep's --callers and --faults
 )
 
 // These match the walkthrough's commands. The groups are the text before the seeds, the seeds, and the rest.
@@ -59,13 +59,13 @@ func shrinkArgs(t *testing.T, readme string) string {
 	return seed + flags
 }
 
-// requireProseFits checks that the output shown in readme supports what the prose around it says.
+// requireProseFits checks that the output shown in readme matches the surrounding explanation.
 func requireProseFits(t *testing.T, readme string) {
 	require.Equal(t, shrunkSeed(t, readme), reportedSeed(readme), "the README must shrink the reported seed")
 	require.True(t, cause.MatchString(readme), "the shrunk run does not match %s", cause)
 }
 
-// reseed returns readme with seeds in the walkthrough's commands that fit its prose. It prefers the current seeds.
+// reseed updates the walkthrough's seeds so that the output matches the prose. It keeps the current seeds if possible.
 func reseed(t *testing.T, repo, readme string) string {
 	require.True(t, sweepCommand.MatchString(readme), "the README has no command that matches %s", sweepCommand)
 	shrunkSeed(t, readme)
@@ -102,7 +102,7 @@ func screenshot(t *testing.T, repo, args string) string {
 	mustRun(t, repo, plantBug)
 	defer mustRun(t, repo, removeBug)
 
-	args = strings.Replace(args, " --checks linearizability", "", 1) // The manual shows the violation of a rule.
+	args = strings.Replace(args, " --checks linearizability", "", 1) // The manual shows a rule violation.
 	dir := t.TempDir()
 	page, png := filepath.Join(dir, "run.html"), filepath.Join(dir, "run.png")
 	mustRun(t, repo, fmt.Sprintf("! go run ./cmd/ticketsim run %s --html '%s'", args, page))
