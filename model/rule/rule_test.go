@@ -10,8 +10,8 @@ import (
 )
 
 func Example() {
-	fmt.Println(rule.Orphan, "says:", rule.All[rule.Orphan].Text)
-	// Output: orphan says: A grant that arrives for no caller is released by its exact token.
+	fmt.Println(rule.Holder, "says:", rule.All[rule.Holder].Text)
+	// Output: holder says: The client must not release a lock that one of its callers still holds.
 }
 
 func TestTable(t *testing.T) {

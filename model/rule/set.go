@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// A Set is a set of invariants, with room for 64. Bit i stands for Invariant(i).
+// A Set is a bit set of up to 64 invariants. Bit i represents Invariant(i).
 type Set uint64
 
-// The invariants of the contract, those of the policy, and both together.
+// Predefined sets: the contract invariants, the policy invariants, and their union.
 const (
 	OfContract Set = 1<<NumContract - 1
 	OfPolicy       = Every &^ OfContract
@@ -18,7 +18,7 @@ const (
 // Set returns the set whose only element is i.
 func (i Invariant) Set() Set { return 1 << i }
 
-// SetOf returns the set with the invariant of the given ID. It is empty if there is no such invariant.
+// SetOf returns a set containing only the invariant with the given ID, or the empty set if there is no such invariant.
 func SetOf(id string) Set {
 	if i := slices.IndexFunc(Invariants, func(r Rule) bool { return r.ID == id }); i >= 0 {
 		return 1 << i
@@ -29,7 +29,7 @@ func SetOf(id string) Set {
 // Has reports whether i is in s.
 func (s Set) Has(i Invariant) bool { return s&i.Set() != 0 }
 
-// All yields the elements of s in the order of the table.
+// All yields the elements of s in increasing order.
 func (s Set) All(yield func(Invariant) bool) {
 	for ; s != 0 && yield(Invariant(bits.TrailingZeros64(uint64(s)))); s &= s - 1 {
 	}
