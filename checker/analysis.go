@@ -15,14 +15,14 @@ type (
 	grantIndex int32 // index into analysis.grants, or none
 )
 
-// none is the index of something that does not exist.
+// none is the index value for a missing operation or grant.
 const none = -1
 
 // An analysis is the working state for one history. It condenses the operations into grants, sorted by token and
 // linked into one chain per key. The linear pass works on those chains.
 type analysis struct {
 	h     *model.History // the history under analysis: whole, or a prefix of it (see earliestFirst)
-	whole *model.History // the caller's history, from which explanations quote
+	whole *model.History // the complete history, which explanations quote
 
 	grants []grant
 	index  []tokenRef   // parallel to grants; compact, for sorting and binary search
@@ -31,35 +31,37 @@ type analysis struct {
 
 	findings      findings
 	failed        []bool // for each key, whether the linear pass rejected it in isolation
-	unschedulable []bool // by key: its grants and releases contradict each other, whatever its timeouts
+	unschedulable []bool // for each key, whether its grants and releases conflict, ignoring timeouts
 }
 
-// A grant is one period of holding a lock: an acquire, and a summary of the releases of its token.
+// A grant is one period during which a lock is held. It consists of an acquire and a summary of its token's releases.
 type grant struct {
 	token          uint64
 	key            int32
 	previous, next grantIndex // neighbors on the same key
 
 	acquire       opIndex
-	released      opIndex // the release that returned Released, and so ended the grant
-	releasedAgain opIndex // a second such release, which is a violation
+	released      opIndex // the release that ended the grant by returning Released
+	releasedAgain opIndex // a second release that returned Released, which is a violation
 	notFound      opIndex // the first release to return NotFound; the grant had ended by then
 
 	// reliedOnUntil is when a caller first asked to release the grant. It is Never if none did, and Always if no caller
 	// received the grant.
 	reliedOnUntil model.Stamp
-	// unrequested is the first lane release that was sent before that instant. It only appears in explanations.
+	// unrequested is the first release the client sent on its own before reliedOnUntil. It is used only in
+	// explanations.
 	unrequested opIndex
 
-	// maybeReleased is the first release with an unknown effect. It can end the grant at any time from
-	// maybeReleasedAt, which is Never if there is none. The acquire stands in for an unrecorded lane release.
+	// maybeReleased is the first release with an unknown effect. It can end the grant at or after maybeReleasedAt,
+	// which is Never if there is no such release. If the client may have sent a release that the history does not
+	// record, maybeReleased refers to the acquire instead.
 	maybeReleased   opIndex
 	maybeReleasedAt model.Stamp
 
 	// The linear pass computes the remaining fields.
 	start, end model.Stamp // earliest instants at which the grant can start and end
-	delayedBy  grantIndex  // the grant that keeps this one from starting at its call
-	checkable  bool        // whether this grant, or an earlier one of its key, must have lasted for some time
+	delayedBy  grantIndex  // the grant that prevents this one from starting when its acquire is called
+	checkable  bool        // whether this grant or an earlier one on its key must have had a nonzero duration
 }
 
 // A tokenRef is the sort key of a grant or a taint.
@@ -81,7 +83,7 @@ func findToken(refs []tokenRef, op *model.Op) (int, bool) {
 	return slices.BinarySearchFunc(refs, tokenRef{token: op.Token, key: op.Key}, compareTokens)
 }
 
-// load condenses the valid history h into a.grants. It returns an error if a release does not fit any acquire.
+// load condenses the valid history h into a.grants. It returns an error if a release does not match any acquire.
 func (a *analysis) load(h *model.History) error {
 	a.h = h
 	a.taints = a.taints[:0]
@@ -93,7 +95,7 @@ func (a *analysis) load(h *model.History) error {
 	a.indexAcquires()
 	a.linkGrants()
 
-	// The callers' releases go first, because they determine which lane releases count.
+	// Attach callers' releases first, because they determine which of the client's own (lane) releases count.
 	if err := a.attachReleases(false); err != nil {
 		return err
 	}
@@ -119,7 +121,7 @@ func (a *analysis) isTainted(op *model.Op) bool {
 	return found
 }
 
-// indexAcquires fills a.index with the acquires that obtained a token. Duplicate tokens are ordered by return.
+// indexAcquires fills a.index with the acquires that obtained a token. Duplicate tokens are ordered by return time.
 func (a *analysis) indexAcquires() {
 	ops := a.h.Ops
 	a.index = a.index[:0]
@@ -163,7 +165,7 @@ func (a *analysis) linkGrants() {
 		if op := &a.h.Ops[g.acquire]; op.Outcome == model.Indeterminate {
 			g.reliedOnUntil = model.Always
 			if !a.h.Header.LaneRecorded {
-				// The client may have released this late grant unobserved.
+				// The client may have released this late grant without the history recording it.
 				g.maybeReleasedAt = op.Return
 			}
 		}
@@ -218,8 +220,8 @@ func (a *analysis) attach(i opIndex, op *model.Op) error {
 	return nil
 }
 
-// mayHaveReleased reports whether a release has an unknown effect. That includes a resent release that returned
-// NotFound, because its first try may have succeeded.
+// mayHaveReleased reports whether a release's effect is unknown. This includes a resent release that returned NotFound,
+// because its first attempt may have succeeded.
 func mayHaveReleased(op *model.Op) bool {
 	return op.Outcome == model.Indeterminate || op.Outcome == model.NotFound && op.Tries > 1
 }

@@ -12,7 +12,7 @@ import (
 // Verdict is the outcome of checking a history.
 type Verdict string
 
-// The verdicts.
+// The possible verdicts.
 const (
 	Pass          Verdict = "pass"           // the history is linearizable
 	Violation     Verdict = "violation"      // the history is not linearizable
@@ -34,18 +34,18 @@ type Result struct {
 	At       int64  `json:"at_ns"`
 	Witness  []int  `json:"-"`
 
-	// Evidence explains every verdict except Pass, in lines meant for people. The first len(Witness) lines describe
-	// the operations in Witness, and the remaining lines, at least one, give the reason.
+	// Evidence is a human-readable explanation of any verdict other than Pass. The first len(Witness) lines describe
+	// the operations in Witness, and one or more further lines give the reason.
 	Evidence []string `json:"evidence,omitempty"`
 
 	// Ops is the number of operations in the history.
 	Ops int `json:"operations"`
-	// Grants is the number of grants that could have exposed a violation. It excludes tainted grants. If the drift
-	// lets every lease expire at once, it also excludes the grants of a key until a successful release shows that the
-	// key was held. If it is 0, a Pass is vacuous.
+	// Grants is the number of grants that could have exposed a violation. If it is 0, a Pass is vacuous. Tainted grants
+	// are excluded. If the declared clock drift lets leases expire immediately, a key's grants count only once a
+	// successful release proves that the key was held.
 	Grants int `json:"grants"`
-	// PorcupineRejects says that Porcupine has found a key that is not linearizable. A Violation lacks that if only the
-	// order of tokens across keys is wrong, or if the budget ran out.
+	// PorcupineRejects reports whether Porcupine found a key that is not linearizable. It can be false for a Violation
+	// if the budget ran out or the only problem is token order across keys.
 	PorcupineRejects bool `json:"-"`
 	// Violations lists all violations, grouped by property and key, earliest first.
 	Violations []Finding `json:"violations,omitempty"`
@@ -84,7 +84,7 @@ func (c *Checker) Check(h *model.History) Result {
 	a.runLinearPass()
 	r := Result{Verdict: Pass, Ops: len(h.Ops), Grants: a.countCheckable()}
 
-	// Porcupine checks each key against the lock model, and must agree with the linear pass.
+	// Porcupine checks each key against the lock model and must agree with the linear pass.
 	for key, entries := range c.search.keys() {
 		result := c.search.checkKey(entries)
 		r.PorcupineRejects = r.PorcupineRejects || result == porcupine.Illegal

@@ -58,12 +58,12 @@ func TestEvidence(t *testing.T) {
 	want := Result{Verdict: Violation, Property: Overlap, Key: "k", At: 9e6, Ops: 2, Grants: 2, Witness: []int{1, 0}}
 	want.PorcupineRejects = true
 	want.Evidence = []string{
-		"line 3: client 2 calls acquire of lock k, at 0.001000 s; " +
+		"line 3: client 2 calls acquire on lock k, at 0.001000 s; " +
 			"at 0.009000 s it returns granted, token 8",
-		"line 2: client 1 calls acquire of lock k, at 0.000000 s; " +
+		"line 2: client 1 calls acquire on lock k, at 0.000000 s; " +
 			"at 0.000000 s it returns granted, token 7",
 		"token 7 held the lock until 0.010000 s or later: its lease began at 0.000000 s or later, " +
-			"for at least 0.010000 s, and nothing released it before",
+			"for at least 0.010000 s, and nothing released it earlier",
 	}
 	want.Violations = []Finding{
 		{Property: Overlap, Key: "k", Count: 1, At: 9e6, Evidence: want.Evidence, Witness: want.Witness, position: 4}}
@@ -129,7 +129,7 @@ func TestEvidenceShowsRelease(t *testing.T) {
 		release c1 k 7@5 8@5 token 1 `
 	for release, want := range map[string]string{
 		"tries 1 indeterminate": `^line 3: .*\nline 2: .*\nline 4: .*\ntoken 1 held .* because of its release$`,
-		"tries 0 not-sent":      `^line 3: .*\nline 2: .*\ntoken 1 held .* nothing released it before$`,
+		"tries 0 not-sent":      `^line 3: .*\nline 2: .*\ntoken 1 held .* nothing released it earlier$`,
 	} {
 		s := testCase{text: grants + release + "\nacquire c3 k 9@20 10@20 wait 0 busy"}
 		require.Regexp(t, want, strings.Join(Check(s.history(t)).Evidence, "\n"))
@@ -160,7 +160,7 @@ func TestCheckableGrants(t *testing.T) {
 
 func TestMalformedHistories(t *testing.T) {
 	for want, text := range map[string]string{
-		"line 3: position 2 is taken twice": `
+		"line 3: position 2 is used twice": `
 			acquire c1 k 1@0 2@0 wait 0 granted 7 lease 10
 			acquire c1 k 2@0 3@0 wait 0 busy`,
 		"line 2: a release of token 7, which no acquire of this key returned": `

@@ -1,7 +1,7 @@
-// Package checker decides whether a history of Ticketing is linearizable, and explains why if it is not.
+// Package checker determines whether a Ticketing history is linearizable and explains any violations. Call [Check] for
+// a single history, or reuse a [Checker] for many.
 //
-// It uses only the history, so it applies to simulated and recorded histories of any client.
-// Call [Check] for one history, or reuse a [Checker] for many.
+// The history is the only input, so the package works with any client, simulated or real.
 //
 // # Linearizability
 //
@@ -9,36 +9,36 @@
 // and its return, such that on each key:
 //
 //   - A grant starts only after the previous grant has ended.
-//   - If a release returned Released, that release ends the grant. Otherwise an Indeterminate release may end it, or
-//     its lease may expire.
+//   - If a release returned Released, that release ends the grant. Otherwise the grant may end through an Indeterminate
+//     release or lease expiry.
 //   - A lease lasts at least its length minus the declared clock drift, and may expire at any later time.
-//   - A release returns NotFound only after the grant has ended. If the release was resent, an earlier try may have
+//   - A release returns NotFound only after the grant has ended. If the release was resent, an earlier attempt may have
 //     ended the grant.
 //   - An Indeterminate release takes effect at any time after its call, or never.
 //   - A release that a client starts on its own counts only if no caller relies on the grant; see
 //     [model.History.Outcomes].
 //
-// Fencing tokens must also increase with every grant, across all keys. [Properties] names the ways in which a history
-// can fail.
+// Fencing tokens must also increase with every grant, across all keys. [Properties] lists the conditions a history can
+// violate.
 //
-// If the header has CheckTimeouts, an acquire may return TimedOut only if its key may have been held while it waited.
-// That check can miss a violation, because any earlier Indeterminate acquire excuses the timeout. So does a forged
-// reply anywhere on the key.
+// If the header sets CheckTimeouts, an acquire may return TimedOut only if its key could have been held while it
+// waited. This check can miss violations, because it accepts any timeout that follows an Indeterminate acquire on the
+// same key, and any timeout on a key with a forged reply.
 //
 // # Two algorithms
 //
 // Each key is checked twice, and a history passes only if both checks accept every key:
 //
-//   - Porcupine searches for an order of the key's operations that [model.Lock], the specification, accepts. It says
-//     only yes or no.
-//   - The linear pass decides the same question without a search and without the model. Every [Violation], with its
-//     property and its evidence, comes from this pass.
+//   - Porcupine searches for an ordering of the key's operations that satisfies the specification, [model.Lock]. It
+//     gives only a yes-or-no answer.
+//   - The linear pass answers the same question without searching or using the model. It produces every [Violation],
+//     including the property and evidence.
 //
-// So Porcupine reports no violation itself. It has a veto: if the two disagree about a key, either way, the verdict is
-// [InternalError]. If Porcupine runs out of its budget, a history without a violation is [Unknown], and a violation
-// stands unconfirmed.
+// Porcupine thus serves as a cross-check: if the two algorithms disagree about a key, the verdict is [InternalError].
+// If Porcupine exhausts its budget, violations found by the linear pass are still reported, but an otherwise passing
+// history is [Unknown].
 //
-// The linear pass alone checks that tokens are unique and increase across keys, because Porcupine gets one key at a
+// Only the linear pass checks that tokens are unique and increasing across keys, because Porcupine sees one key at a
 // time.
 //
 // The tests compare the result with Porcupine on the unreduced model, and with an exhaustive oracle that shares no code
@@ -49,35 +49,35 @@
 // Fencing tokens reveal the only possible order on a key: grant 1 starts, grant 1 ends, grant 2 starts, and so on.
 // Releases only bound the instant at which a grant ends:
 //
-//   - It ends during the release that returned Released, if there is one.
+//   - The grant ends during the release that returned Released, if there is one.
 //   - It ends before the first NotFound returns.
-//   - It may end before its lease does, once a release with an unknown effect has been called.
+//   - It may end before its lease expires, once a release with an unknown effect has been called.
 //
-// What remains is a chain of steps, each with an earliest and a latest instant. The pass schedules every step as early
-// as its predecessor allows. That is optimal, because an earlier end permits everything that a later one does. So after
-// sorting, one pass decides, however many operations are concurrent.
+// The result is a chain of steps, each with an earliest and a latest instant. The pass schedules every step as early as
+// its predecessor allows. This greedy choice is optimal, because ending earlier never rules out anything that ending
+// later would allow. After sorting, a single pass is therefore enough, no matter how many operations are concurrent.
 //
 // # Porcupine and the reductions
 //
-// Porcupine gets every operation of a key. Its search is exponential in the number of concurrent operations, so four
-// reductions narrow it. They only remove candidate orders, and the model always sees the real call and return. A
-// mistake in a reduction could therefore cause a false alarm, but could not let a history pass. None causes a false
-// alarm, for these reasons:
+// Porcupine receives every operation on a key. Its search is exponential in the number of concurrent operations, so
+// four reductions narrow it. They only remove candidate orderings, and the model always sees the real call and return
+// times, so a bug in a reduction could cause a false alarm but never hide a violation. Each reduction also preserves at
+// least one linearization, if any exists:
 //
-//   - Call point: Indeterminate, Busy and NotSent are linearized at their call. They are possible in every state and
-//     forbid nothing afterwards, and what Indeterminate permits stays permitted. So no later instant is better.
-//   - Return point: TimedOut and NotFound are linearized at their return. Each claims that something has happened (the
-//     lock was held, the grant ended), and such a claim stays true. So no earlier instant is better.
-//   - Token order: Granted and Released, the updates, keep their whole interval, but are tried only in token order. The
+//   - Call point: Indeterminate, Busy and NotSent are linearized at their call. They are valid in every state and never
+//     restrict later operations, and anything Indeterminate allows stays allowed, so a later instant cannot help.
+//   - Return point: TimedOut and NotFound are linearized at their return. Each claims that something already happened
+//     (the lock was held, the grant ended). Once true, such a claim stays true, so an earlier instant cannot help.
+//   - Token order: The updates, Granted and Released, keep their whole interval but are tried only in token order. The
 //     model accepts no other order.
-//   - Segments: a key with more than 64 operations is cut along the schedule of the linear pass. Each segment starts in
-//     the state in which the previous one ended, so together they form one linearization. If any linearization exists,
-//     the schedule is one, and it respects the cuts. So only Porcupine's acceptance of such a key is independent of the
-//     linear pass, and its rejection is not.
+//   - Segments: A key with more than 64 operations is split into segments following the linear pass's schedule. Each
+//     segment starts in the previous segment's final state, so together they form one linearization. If the key is
+//     linearizable at all, the schedule is a linearization that respects these boundaries. For such keys, Porcupine
+//     confirms a pass independently, but a rejection relies on the schedule being correct.
 //
 // # Reading the code
 //
-// Start with [Checker.Check]. analysis.go condenses the operations into grants, linear.go and timeout.go are the linear
-// pass, and findings.go and earliest.go explain its violations. porcupine.go runs Porcupine, with the reductions of
-// reduce.go.
+// Start with [Checker.Check]. analysis.go condenses the operations into grants, linear.go and timeout.go implement the
+// linear pass, and findings.go and earliest.go explain the violations it finds. porcupine.go runs Porcupine using the
+// reductions in reduce.go.
 package checker

@@ -7,11 +7,11 @@ import (
 	"ticketing/model"
 )
 
-// earliestFirst returns the findings in the order of time. The first one explains the shortest prefix of the history
-// that is not linearizable. Afterwards a holds the analysis of some prefix.
+// earliestFirst returns the findings in chronological order, starting with one that explains the shortest
+// non-linearizable prefix of the history. It overwrites the receiver with the analysis of an arbitrary prefix.
 //
-// The linear pass alone cannot provide that, because it works in token order. If a restarted server hands out an old
-// token again, the pass blames the innocent grant that followed the first use of that token.
+// The linear pass cannot find the earliest violation by itself, because it works in token order. For example, if a
+// restarted server reissues an old token, the pass blames the valid grant that followed the token's first use.
 func (a *analysis) earliestFirst() []Finding {
 	findings := a.findings.list
 	first := a.shortestFailingPrefix(earliestOf(findings))
@@ -24,7 +24,7 @@ func (a *analysis) earliestFirst() []Finding {
 		}
 	}
 	for i := range findings {
-		// No violation can be evident while the history is still linearizable.
+		// A violation cannot become evident before the history stops being linearizable.
 		findings[i].At = max(findings[i].At, first.At)
 	}
 	return slices.Insert(findings, 0, first)
@@ -34,9 +34,9 @@ func compareFindings(x, y Finding) int { return cmp.Compare(x.position, y.positi
 
 func earliestOf(findings []Finding) Finding { return slices.MinFunc(findings, compareFindings) }
 
-// shortestFailingPrefix returns a finding for the shortest prefix that is not linearizable. best is a finding for the
-// whole history. Linearizability is prefix-closed, so a binary search over the returns finds that prefix. The position
-// of best is usually the answer, so the search tries it and its predecessor first.
+// shortestFailingPrefix returns a finding for the shortest non-linearizable prefix, given best, a finding for the whole
+// history. Linearizability is prefix-closed, so a binary search over return times finds the prefix. It usually ends at
+// best's position, so the search tries that position and the one before it first.
 func (a *analysis) shortestFailingPrefix(best Finding) Finding {
 	h := a.whole
 	returns := make([]model.Stamp, len(h.Ops))
@@ -79,9 +79,8 @@ func (a *analysis) findingsOfPrefix(prefix *model.History) []Finding {
 	return a.findings.list
 }
 
-// truncate fills ops with the operations of h as they were known at instant end. Those that had not returned become
-// Indeterminate. They all stay in the history, so that indices remain valid; one that is called after end cannot
-// affect anything before it.
+// truncate fills ops with h's operations as they were known at instant end. Operations that had not yet returned become
+// Indeterminate. Operations called after end cannot affect the prefix, but are kept so that indices remain valid.
 func truncate(ops []model.Op, h *model.History, end model.Stamp) {
 	for i, op := range h.Ops {
 		switch {
@@ -91,8 +90,8 @@ func truncate(ops []model.Op, h *model.History, end model.Stamp) {
 			op.Outcome = model.Indeterminate
 			op.Token = 0
 		default:
-			// A later release that was never sent keeps its outcome. Otherwise an explanation might cite it as the end
-			// of its grant.
+			// An unsent release called after end stays NotSent. If it became Indeterminate, an explanation might claim
+			// that it ended the grant.
 			if op.Outcome != model.NotSent || op.Call.Before(end) {
 				op.Outcome = model.Indeterminate
 			}

@@ -10,10 +10,10 @@ import (
 
 const (
 	findingsMax = 100 // beyond this many findings, violations on further keys are grouped by property only
-	delaysMax   = 8   // how far an explanation follows a chain of grants that delay each other
+	delaysMax   = 8   // maximum number of delaying grants that an explanation traces back through
 )
 
-// A Finding counts the violations of one property on one key, and explains the first of them.
+// A Finding counts the violations of one property on one key and explains the first of them.
 type Finding struct {
 	// Property is the ID of the violated property.
 	Property string `json:"property"`
@@ -30,15 +30,15 @@ type Finding struct {
 	// Evidence has one line for each operation in Witness, followed by at least one line that gives the reason.
 	Evidence []string `json:"evidence,omitempty"`
 
-	position int64 // position in the history of the return of Witness[0]
+	position int64 // sequence number of Witness[0]'s return
 }
 
-// A violation is the result of one check of the linear pass.
+// A violation is the result of one check in the linear pass.
 type violation struct {
 	property string     // ID of the violated property, or "" if the check passed
 	op       opIndex    // the operation that cannot be linearized
-	other    opIndex    // the operation that contradicts it, if a single one does
-	holder   grantIndex // the grant that op conflicts with, if any, or op's own grant if that starts too late
+	other    opIndex    // the operation that contradicts op, or none if no single one does
+	holder   grantIndex // the grant that op conflicts with, if any, or op's own grant if it starts too late
 }
 
 func (v violation) found() bool { return v.property != "" }
@@ -53,8 +53,7 @@ type findingID struct{ property, key string }
 
 // report records v, with an explanation if it is the first of its group.
 func (a *analysis) report(v violation) {
-	// Of two operations that contradict each other, blame the one that returned last: the history was linearizable
-	// until then.
+	// When two operations conflict, blame the one that returned last, because the history was linearizable until then.
 	blamed, other := v.op, v.other
 	if other != none && a.h.Ops[blamed].Return.Before(a.h.Ops[other].Return) {
 		blamed, other = other, blamed
@@ -91,8 +90,8 @@ func (a *analysis) report(v violation) {
 	all.list = append(all.list, f)
 }
 
-// unrequestedRelease returns an unrequested release that may have caused v, or none. Such a release ends a grant early:
-// either the grant in v, or one of those that delay its start.
+// unrequestedRelease returns a release that the client sent on its own and that may have caused v, or none. Such a
+// release could have prematurely ended either v's grant or one of the grants that delay its start.
 func (a *analysis) unrequestedRelease(v violation) opIndex {
 	if v.property != Overlap && v.property != NotFoundWhileHeld && v.property != TokenOrder {
 		return none
@@ -114,7 +113,7 @@ func (a *analysis) explainUnrequested(release opIndex) string {
 // explain returns the reason for v. The last line is the conclusion, and any earlier lines support it.
 func (a *analysis) explain(v violation) []string {
 	if v.property == TimedOutWhileFree {
-		return []string{"the lock was free from the call of this acquire to its return, so it had to be granted"}
+		return []string{"the lock was free for the whole call, so the acquire should have been granted"}
 	}
 
 	g := &a.grants[v.holder]
@@ -139,7 +138,8 @@ func (a *analysis) explain(v violation) []string {
 	}
 }
 
-// explainEnd says why g cannot have ended earlier. It does not repeat the operation that is already described.
+// explainEnd explains why g cannot have ended earlier. It omits the quoted operation, which the evidence already
+// describes.
 func (a *analysis) explainEnd(g *grant, quoted opIndex) (lines []string) {
 	endedBy := a.endedBy(g)
 	if endedBy != g.acquire && endedBy != quoted {
@@ -158,14 +158,14 @@ func (a *analysis) explainEnd(g *grant, quoted opIndex) (lines []string) {
 		reason = fmt.Sprintf(": its lease began at %s or later, for at least %s",
 			model.Seconds(g.start.At), model.Seconds(a.lease(g)))
 		if g.unrequested == none {
-			reason += ", and nothing released it before"
+			reason += ", and nothing released it earlier"
 		}
 	}
 	return append(lines,
 		fmt.Sprintf("%s held the lock until %s or later%s", a.grantName(g.acquire), model.Seconds(g.end.At), reason))
 }
 
-// explainStart says why g cannot have started earlier, by following the grants that delayed it.
+// explainStart explains why g cannot have started earlier by tracing the grants that delayed it.
 func (a *analysis) explainStart(g *grant) (lines []string) {
 	for g.delayedBy != none && len(lines) < delaysMax {
 		cause := &a.grants[g.delayedBy]
@@ -191,7 +191,7 @@ func (a *analysis) endedBy(g *grant) opIndex {
 	return g.acquire
 }
 
-// grantName names the grant of an acquire or a release by its token.
+// grantName returns a name such as "token 7" for the grant that op acquires or releases.
 func (a *analysis) grantName(op opIndex) string {
 	return "token " + trace.NumberText(a.h.Ops[op].Token)
 }

@@ -76,14 +76,14 @@ func (a *analysis) checkTokenOrder(lower, i grantIndex) violation {
 	case a.returned(g.acquire).Before(prev.start):
 		v.property = TokenOrder
 	case !a.fits(i):
-		// These two grants are in order, but keeping the earlier ones in order delays this grant too much.
+		// These two grants are in order, but ordering the earlier grants pushes this one's start too late.
 		v.property = TokenOrder
 		v.other, v.holder = a.grants[g.delayedBy].acquire, i
 	}
 	return v
 }
 
-// checkHandover checks that the previous grant of g's key can have ended by the time g's acquire returned.
+// checkHandover checks that the previous grant on g's key could have ended before g's acquire returned.
 func (a *analysis) checkHandover(g *grant) violation {
 	if g.previous == none {
 		return violation{}
@@ -100,7 +100,7 @@ func (a *analysis) checkHandover(g *grant) violation {
 	case !returned.Before(prev.end):
 		// The lock was free in time.
 	case prev.released != none && !returned.Before(a.expiry(prev)):
-		// Lease expiry would explain the new grant, so blame the release that succeeded afterwards.
+		// Lease expiry would explain the new grant, so blame the release that succeeded afterward.
 		v.property = StaleRelease
 		v.op, v.other = prev.released, g.acquire
 	default:
@@ -122,7 +122,7 @@ func (a *analysis) checkReleases(i grantIndex) violation {
 	case g.notFound == none || !a.returned(g.notFound).Before(g.end):
 		// No release returned NotFound too early.
 	case g.released != none && !a.returned(g.notFound).Before(a.expiry(g)):
-		// Lease expiry would explain the NotFound, so blame the release that succeeded afterwards.
+		// Lease expiry would explain the NotFound, so blame the release that succeeded afterward.
 		v.property = NotFoundThenReleased
 		v.op, v.other = g.released, g.notFound
 	default:
@@ -138,13 +138,14 @@ func (a *analysis) fits(i grantIndex) bool {
 	return !a.returned(g.acquire).Before(g.start) && !a.checkReleases(i).found()
 }
 
-// scheduleAlone starts g at its call, ignoring all other grants.
+// scheduleAlone schedules g to start when its acquire is called, ignoring all other grants.
 func (a *analysis) scheduleAlone(g *grant) {
 	g.delayedBy = none
 	a.schedule(g, a.called(g.acquire))
 }
 
-// scheduleAfterPrevious starts g at its call or at the end of the previous grant of its key, whichever is later.
+// scheduleAfterPrevious schedules g to start when its acquire is called or when the previous grant on its key ends,
+// whichever is later.
 func (a *analysis) scheduleAfterPrevious(g *grant) {
 	if g.previous == none || !a.called(g.acquire).Before(a.grants[g.previous].end) {
 		a.scheduleAlone(g)

@@ -8,17 +8,17 @@ import (
 	"ticketing/model"
 )
 
-// segmentOps is the number of operations of one key that Porcupine gets at a time. Its memory grows with the square of
-// that number. Nearly all simulated histories fit into one segment per key.
+// segmentOps is the maximum number of operations passed to Porcupine at a time, because its memory use is quadratic in
+// that number. Nearly all simulated histories fit in one segment per key.
 const segmentOps = 64
 
-// A search runs Porcupine on [model.Lock], restricted by the reductions.
+// A search runs Porcupine on [model.Lock], using the reductions in reduce.go to prune candidate orderings.
 type search struct {
 	*analysis
-	newLock    func(model.Header) porcupine.Model // model.Lock; tests substitute a wrong one
-	lock       porcupine.Model                    // its result for the current history
+	newLock    func(model.Header) porcupine.Model // model.Lock, unless a test substitutes a broken model
+	lock       porcupine.Model                    // the model for the current history
 	segmentOps int
-	budget     int64 // steps remaining for the current history; negative once a step was denied
+	budget     int64 // steps remaining for the current history; negative once exceeded
 
 	// These buffers are reused.
 	entries    []entry
@@ -31,8 +31,8 @@ type searchState struct {
 	turn int32
 }
 
-// checkKey decides whether the operations of one key are linearizable. Each segment starts from the state in which
-// Porcupine's linearization of the previous segment ended.
+// checkKey determines whether the operations on one key are linearizable. It checks them in segments, starting each
+// from the final state of the previous segment's linearization.
 func (s *search) checkKey(entries []entry) porcupine.CheckResult {
 	if len(entries) > s.segmentOps {
 		s.sortBySchedule(entries)
@@ -53,8 +53,8 @@ func (s *search) checkKey(entries []entry) porcupine.CheckResult {
 			return result
 		}
 
-		// A linearizable history of one partition has one linearization, which is complete. It lists the operations by
-		// their index.
+		// Replay the linearization to get the segment's final state. After a successful check of a single partition,
+		// Porcupine returns exactly one complete linearization, as a list of operation indices.
 		for _, i := range info.PartialLinearizations()[0][0] {
 			_, state = s.apply(state, &segment[i])
 		}
@@ -82,7 +82,7 @@ func (s *search) modelFrom(start searchState) porcupine.Model {
 	}
 }
 
-// apply reports whether model.Lock lets e take effect in the given state, and returns the state after that.
+// apply reports whether model.Lock allows e in the given state and returns the resulting state.
 func (s *search) apply(state searchState, e *entry) (ok bool, next searchState) {
 	ok, state.lock = s.lock.Step(state.lock, e.op, e.outcome)
 	if e.isUpdate() {
@@ -91,7 +91,7 @@ func (s *search) apply(state searchState, e *entry) (ok bool, next searchState) 
 	return ok, state
 }
 
-// operationsOf returns Porcupine's input for a segment. It is valid until the next call.
+// operationsOf converts a segment to Porcupine operations. The result is valid until the next call.
 func (s *search) operationsOf(segment []entry) []porcupine.Operation {
 	s.operations = s.operations[:0]
 	for i := range segment {

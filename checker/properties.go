@@ -4,8 +4,8 @@ package checker
 type Property struct {
 	ID        string   // stable identifier, used in output
 	Statement string   // what must hold, in one sentence
-	Rules     []string // IDs of the rules (see package rule) that a violation may have broken
-	Title     string   // headline of a violation, for readers who do not know the protocol
+	Rules     []string // IDs of the protocol rules (see package rule) that could explain a violation
+	Title     string   // headline for a violation, written for readers unfamiliar with the protocol
 }
 
 // The IDs of the [Properties].
@@ -24,13 +24,13 @@ const (
 var Properties = []Property{
 	{
 		ID:        TokenUnique,
-		Statement: "No token is granted twice, on one key or on two.",
+		Statement: "No token is granted twice, even for different keys.",
 		Rules:     []string{"a-token", "match", "wrong-key"},
 		Title:     "Two grants had the same token.",
 	},
 	{
 		ID:        TokenOrder,
-		Statement: "A grant that returned before another was called has the lower token.",
+		Statement: "If one acquire returns a grant before another is called, the first has the lower token.",
 		Rules:     []string{"a-token", "match"},
 		Title:     "A later grant had a smaller token.",
 	},
@@ -48,7 +48,7 @@ var Properties = []Property{
 	},
 	{
 		ID:        StaleRelease,
-		Statement: "After a later grant of its key returned, no release of a token returns Released.",
+		Statement: "Once a newer grant of a key has been returned, releasing an older token never returns Released.",
 		Rules:     []string{"release-again", "match"},
 		Title:     "A release succeeded although the lock had already passed to another caller.",
 	},
@@ -60,9 +60,9 @@ var Properties = []Property{
 	},
 	{
 		ID:        NotFoundThenReleased,
-		Statement: "After one release of a token returned NotFound, none returns Released.",
+		Statement: "Once a release returns NotFound, no later release of the same token returns Released.",
 		Rules:     []string{"a-final", "match"},
-		Title:     "A lock that was gone was released.",
+		Title:     "A release succeeded after the lock was reported as gone.",
 	},
 	{
 		ID:        TimedOutWhileFree,

@@ -8,25 +8,26 @@ import (
 	"ticketing/model"
 )
 
-// This file implements the reductions that the package documentation describes.
+// This file implements the reductions that narrow Porcupine's search. See the package documentation.
 
 // An entry is an operation together with the constraints that the reductions put on it.
 type entry struct {
 	op      *model.Op
 	outcome model.Outcome
 
-	// turn is the position of an update among the updates of its key (token order).
+	// turn is an update's position, in token order, among the updates on its key.
 	turn int32
-	// scheduled is the instant at which the linear pass's schedule has the operation take effect (segments).
+	// scheduled is when the operation takes effect in the linear pass's schedule. It determines the entry's segment.
 	scheduled model.Stamp
 	// deadline is the last instant at which the search lets the operation take effect.
 	deadline model.Stamp
 }
 
-// isUpdate reports whether e certainly changes the lock.
+// isUpdate reports whether e definitely changes the lock's state.
 func (e *entry) isUpdate() bool { return e.outcome == model.Granted || e.outcome == model.Released }
 
-// phase sorts the operations of one token: its grant, then its successful release, then all others.
+// phase returns e's sort rank among operations with the same token: first the grant, then the successful release, then
+// all others.
 func (e *entry) phase() int {
 	switch e.outcome {
 	case model.Granted:
@@ -38,7 +39,8 @@ func (e *entry) phase() int {
 	}
 }
 
-// window returns the interval in which Porcupine may linearize e. It implements "call point" and "return point".
+// window returns the interval in which Porcupine may linearize e. It implements the "call point" and "return point"
+// reductions.
 func (e *entry) window() (from, to model.Stamp) {
 	called, returned := e.op.Call, e.op.Return
 	switch e.outcome {
@@ -46,7 +48,7 @@ func (e *entry) window() (from, to model.Stamp) {
 		return called, called
 	case model.TimedOut, model.NotFound:
 		return returned, returned
-	case model.Granted, model.Released: // These keep their whole interval.
+	case model.Granted, model.Released: // Updates may take effect at any time between call and return.
 	}
 	return called, returned
 }
@@ -62,7 +64,7 @@ func compareByToken(x, y entry) int {
 	return cmp.Or(x.phase()-y.phase(), cmp.Compare(x.op.Call.Seq, y.op.Call.Seq))
 }
 
-// keys yields the entries of each key that has operations, in token order. Every operation of the history has an entry.
+// keys yields each key that has operations, along with one entry per operation, in token order.
 func (s *search) keys() iter.Seq2[int32, []entry] {
 	return func(yield func(int32, []entry) bool) {
 		s.entries = slices.Grow(s.entries[:0], len(s.h.Ops))
@@ -88,7 +90,7 @@ func (s *search) keys() iter.Seq2[int32, []entry] {
 	}
 }
 
-// assignTurns implements "token order" for the sorted entries of one key.
+// assignTurns numbers the updates in one key's sorted entries, for the "token order" reduction.
 func assignTurns(entries []entry) {
 	var turn int32
 	for i := range entries {
@@ -99,7 +101,8 @@ func assignTurns(entries []entry) {
 	}
 }
 
-// sortBySchedule reorders the entries of one key from token order into the order of the linear pass's schedule.
+// sortBySchedule sorts one key's entries by their time in the linear pass's schedule. The entries must initially be in
+// token order.
 func (a *analysis) sortBySchedule(entries []entry) {
 	previous := model.Always // when the previous update takes effect
 	for i := range entries {
@@ -122,9 +125,9 @@ func (a *analysis) sortBySchedule(entries []entry) {
 	})
 }
 
-// pinEnd makes every linearization of a segment end in a state from which the schedule can continue. No operation may
-// take effect after the segment's last instant, and the last grant's lease must start exactly as scheduled. So that
-// grant, and every entry after it, must take effect at its scheduled instant.
+// pinEnd tightens a segment's deadlines so that every linearization ends in a state from which the schedule can
+// continue. No operation may take effect after the segment's last scheduled instant. The last grant's lease must also
+// start exactly on schedule, so that grant and all later entries are pinned to their scheduled instants.
 func pinEnd(segment []entry) {
 	end := segment[len(segment)-1].scheduled
 	pinned := true

@@ -6,14 +6,14 @@ import (
 	"ticketing/model"
 )
 
-// checkTimeouts reports each acquire that timed out although its key was certainly free from its call to its return. It
-// needs the schedule of the grants, and skips the keys that have failed already.
+// checkTimeouts reports acquires that timed out even though their key was definitely free for the whole call. It must
+// run after the grants are scheduled, and skips keys that already failed.
 func (a *analysis) checkTimeouts() {
 	if !a.h.Header.CheckTimeouts {
 		return
 	}
 
-	// From unknownFrom[key] on, the key may be held by a grant that no caller saw.
+	// unknownFrom[key] is the earliest time at which the key may be held by a grant that no caller saw.
 	unknownFrom := slices.Repeat([]model.Stamp{model.Never}, len(a.h.Keys))
 	for _, t := range a.h.Taints {
 		unknownFrom[t.Key] = model.Always
@@ -28,7 +28,8 @@ func (a *analysis) checkTimeouts() {
 		}
 	}
 
-	// Walk backwards in time. latest[key] is the last grant that can have started before the timeout returned.
+	// Walk backward in time. latest[key] is the last grant that could have started before the timed-out acquire
+	// returned.
 	slices.SortFunc(timeouts, func(i, j opIndex) int { return a.h.Ops[j].Return.Compare(a.h.Ops[i].Return) })
 	latest := slices.Clone(a.tails)
 	var violations []violation
@@ -52,7 +53,7 @@ func (a *analysis) checkTimeouts() {
 	}
 }
 
-// provenEnded returns an operation which proves that g had ended before the given instant, or none.
+// provenEnded returns an operation proving that g ended before the given instant, or none.
 func (a *analysis) provenEnded(g *grant, before model.Stamp) opIndex {
 	for _, i := range []opIndex{g.released, g.notFound} {
 		if i != none && a.returned(i).Before(before) {

@@ -13,23 +13,23 @@ import (
 	"ticketing/model/trace"
 )
 
-// A Checker checks all invariants and assumptions event by event. Once its tables have grown to the size of a run, it
+// A Checker checks all invariants and assumptions, one event at a time. Once its tables are large enough for a run, it
 // allocates only to report a violation. It is not safe for concurrent use.
 //
-// Here and in the other types, a tag "state" says why CopyFrom or AppendState may leave out a field. Package state
-// defines those tags. In particular, "unused" means only that the runs of a model checker do not need the field.
+// The "state" struct tags, defined by package state, explain why CopyFrom or AppendState may omit a field. Note that
+// "unused" only means that model checker runs do not need the field.
 type Checker struct {
 	config  facts.Config  `state:"config"`
-	options demux.Options `state:"config"` // those of the core, if the policy is checked
-	policy  bool          // it is checked
-	count   int           // how many clients the run has
+	options demux.Options `state:"config"` // the core's options; valid only if policy is set
+	policy  bool          // whether to run the policy checks
+	count   int           // number of clients in the run
 
 	server  serverMonitor
 	found   check.Collector
 	clients [trace.MaxClients]client
 }
 
-// A client has the facts about one client, and the state of the checks on it.
+// A client holds the facts and check state for one simulated client.
 type client struct {
 	view     check.View
 	contract contract.Checks
@@ -68,7 +68,7 @@ func (c *Checker) Reset(config Config) {
 	}
 }
 
-// Unobservable returns the invariants about calls that a client with these traits does not offer.
+// Unobservable returns the invariants that cannot be tested because a client with traits t lacks cancellation or Close.
 func Unobservable(t trace.Traits) (rules rule.Set) {
 	if !t.Cancel {
 		rules |= rule.Cancel.Set()
@@ -87,16 +87,16 @@ func (cl *client) resetChecks() {
 // Wants reports whether the checker needs events of this kind. The result never changes.
 func (c *Checker) Wants(kind trace.Kind) bool { return !kind.ForReports() }
 
-// Observe checks the next event, which needs to be valid only during the call.
+// Observe checks the next event. The caller may reuse e after Observe returns.
 //
-// The server is checked until its first failure. The clients are checked to the end, but they may not be to blame for
-// failures that are marked as [trace.Failure.AfterServerFault].
+// The server is checked only until its first violation. Clients are checked for the whole run, but failures marked
+// [trace.Failure.AfterServerFault] may not be their fault.
 func (c *Checker) Observe(e *trace.Event) {
 	if e.Fault != fault.None && e.Fault.Row().Breaks != "" {
 		c.found.ServerAtFault = true
 	}
 
-	// To the server's monitor, an event of a client only tells the time, which matters once a lease is overdue.
+	// The server monitor uses client events only for their timestamps, so skip them unless a lease is overdue.
 	ofClient := e.Kind.OfClient()
 	if c.server.failure == nil && (!ofClient || e.At > c.server.nextExpiry) {
 		c.server.observe(e)
@@ -120,8 +120,8 @@ func (c *Checker) Observe(e *trace.Event) {
 	}
 }
 
-// strikesClient reports whether e, which is no input or action of a client, happens inside one all the same. Such an
-// event has the reading of the client's clock.
+// affectsClient reports whether e happens inside a client without being one of its inputs or actions, such as a crash
+// or clock jump. These events carry the client's clock reading.
 func strikesClient(e *trace.Event) bool {
 	switch e.Kind {
 	case trace.ClientCrashed, trace.ClientStopped, trace.ClockJumped:
@@ -132,9 +132,8 @@ func strikesClient(e *trace.Event) bool {
 	return false
 }
 
-// observeClient checks and records an event of a client. First come the checks of what the client has had to do before
-// the event. The contract goes before the policy, so a mistake that breaks both is reported as
-// a contract violation first.
+// observeClient checks and records a client event, after first checking for actions that became overdue before it.
+// Contract checks run before policy checks, so a mistake that violates both is reported as a contract violation first.
 func (c *Checker) observeClient(cl *client, e *trace.Event) {
 	v := &cl.view
 	v.Event = e
@@ -169,7 +168,7 @@ func (c *Checker) checkTimers(cl *client) {
 	}
 }
 
-// endRun checks a client that will never be woken again.
+// endRun reports any work that the client left unfinished at the end of the run.
 func (c *Checker) endRun(cl *client, e *trace.Event) {
 	cl.view.Event = e
 	cl.view.EndRun()
@@ -177,27 +176,26 @@ func (c *Checker) endRun(cl *client, e *trace.Event) {
 	c.checkTimers(cl)
 }
 
-// Failures returns the violations so far, earliest first, without repeats (see [trace.Failure.Repeats]).
+// Failures returns the violations found so far, earliest first and without duplicates (see [trace.Failure.Repeats]).
 // The result stays valid after Reset. Callers must not modify it.
 func (c *Checker) Failures() []*trace.Failure { return c.found.Failures }
 
-// Unanswered returns how many requests a client has written, and got no reply to, on connections that have not ended.
-// The time that Observe takes grows with that number, so the caller should bound it.
+// Unanswered returns the number of unanswered requests on a client's connections, excluding connections that have
+// ended. Observe slows down as this number grows, so callers should limit it.
 func (c *Checker) Unanswered(client int) int { return len(c.clients[client].view.Requests) }
 
-// DescribeDials returns lines for people that name the leader, the nodes that a client has dialed lately, and how each
-// try has ended.
+// DescribeDials returns a human-readable summary of the current leader and a client's recent connection attempts.
 func (c *Checker) DescribeDials(client int) []string {
 	return c.clients[client].view.DescribeDials(nil)
 }
 
-// Score returns what the trace has shown so far.
+// Score returns the invariants exercised and violated so far.
 func (c *Checker) Score() Score { return c.found.Score }
 
-// ServerAtFault reports whether the server has broken an assumption, or a fault was injected to make it do so.
+// ServerAtFault reports whether the server violated an assumption or a fault was injected to make it do so.
 func (c *Checker) ServerAtFault() bool { return c.found.ServerAtFault }
 
-// CopyFrom makes the checker equal to src. It reuses the receiver's memory.
+// CopyFrom copies src into c, reusing c's buffers.
 func (c *Checker) CopyFrom(src *Checker) {
 	c.config, c.options, c.policy, c.count = src.config, src.options, src.policy, src.count
 	c.server.copyFrom(&src.server)
@@ -210,12 +208,12 @@ func (c *Checker) CopyFrom(src *Checker) {
 	}
 }
 
-// AppendState appends a canonical encoding of the state between two steps. Times are relative to now, and to the
-// present readings of the clients' clocks.
+// AppendState appends a canonical encoding of the checker's state to dst. Call it between steps. Server times are
+// encoded relative to now, and client times relative to the current clock readings.
 //
-// Checkers with equal encodings give equal verdicts from then on, but only in the runs of a model checker. Those runs
-// have no healthy periods between bursts of faults, and their clients have no slack and are never woken late. The
-// encoding leaves out the state that only other runs need.
+// In model checker runs, two checkers with equal encodings reach the same verdicts on all later events. This does not
+// hold for other runs, because the encoding omits state the model checker never needs: its runs have no healthy periods
+// between fault bursts, and its clients have no slack and never wake late.
 func (c *Checker) AppendState(now trace.Time, readings [trace.MaxClients]trace.Time, dst []byte) []byte {
 	e := facts.Encoder{Dst: dst}
 	c.server.encode(now, &e)

@@ -1,39 +1,47 @@
-// Package invariant checks the trace of a simulation. Unlike the linearizability checker, it sees what really happened:
-// the bytes that the transport accepted, the replies that were delivered, and the server's commits. It has three parts:
+// Package invariant checks a simulation trace against the protocol's rules. Create a [Checker] with [New], call
+// [Checker.Reset], pass each event to [Checker.Observe], and read the results from [Checker.Failures].
 //
-//   - The contract (package contract) binds every client: the rules and the guarantees of client/PROTOCOL.md.
-//   - The policy (package policy) binds only the core of this module's client: client/POLICY.md.
-//   - The protocol's assumptions bind the server. Their violation is never the client's fault.
+// Unlike the linearizability checker, this package sees what actually happened: the bytes the transport accepted, the
+// replies it delivered, and the server's commits. It checks three sets of rules:
+//
+//   - The contract (package contract) applies to every client. See client/PROTOCOL.md.
+//   - The policy (package policy) applies only to this module's client core. See client/POLICY.md.
+//   - The protocol's assumptions apply to the server. Violating one is never the client's fault.
 //
 // # What a pass proves
 //
-// In this run, every result was that of the call's own reply and agreed with what the server committed. NotSent was
-// true, no acquire was sent twice, and no lock in use was released. The client reacted to replies, cancels and fatal
-// frames, ended its calls, and got past broken nodes. It returned each reply that nothing had raced with, and did no
-// harm to a call that nothing had disturbed. Where a grant or a write raced with a cancel, it gave one of the answers.
+// In a passing run:
+//
+//   - Every result matched the call's own reply and the server's committed state.
+//   - NotSent was accurate, no acquire was sent twice, and no lock in use was released.
+//   - The client reacted to replies, cancellations and fatal frames, completed its calls, and moved on from broken
+//     nodes.
+//   - The client returned every reply that did not race with another event, and never failed or delayed an undisturbed
+//     call.
+//   - When a grant or write raced with a cancellation, the client reacted in one of the permitted ways.
 //
 // A pass proves nothing about:
 //
-//   - a situation that the run did not have, or in which the trace could not tell who was right. The [Score] counts
-//     those that were judged.
-//   - whether the history is linearizable, which package checker decides, or whether the client's policy is good.
-//   - whether the vendor's server behaves as our model of it does.
+//   - situations that did not occur or in which the trace was ambiguous. The [Score] counts the cases that were
+//     evaluated.
+//   - whether the history is linearizable (see package checker), or whether the client's policy is a good one.
+//   - whether the vendor's server behaves like our model.
 //
 // # From events to a violation
 //
-// The checker keeps facts about the calls, connections and requests that are under way. Each event is checked against
-// them, and then updates them. This is the trace of the package's example:
+// The checker tracks facts about the calls, connections and requests in progress. It checks each event against those
+// facts and then updates them. The package example uses this trace:
 //
-//	event             facts afterwards
-//	AcquireCalled     call 1 is open, at the stage Queued
+//	event             resulting facts
+//	AcquireCalled     call 1 is open, in stage Queued
 //	DialStarted       connection 1 exists
-//	FrameWritten      it carries a request with owner 1; call 1 is at the stage Writing
-//	FrameSent         the transport has accepted a byte; call 1 is sent, and at the stage Awaiting
+//	FrameWritten      connection 1 carries a request with owner 1; call 1 is in stage Writing
+//	FrameSent         the transport accepted a byte; call 1 is sent and in stage Awaiting
 //	OutcomeReached    call 1 returns NotSent
 //
-// NotSent claims that no byte has left, and the call is marked as sent. So the contract reports a violation of
-// not-sent, with the outcome and the earlier FrameSent as its evidence.
+// NotSent claims that no byte left the client, but the call is marked as sent. The checker therefore reports a
+// violation of rule not-sent, citing the outcome and the earlier FrameSent as evidence.
 //
-// A client can also break a rule by doing nothing. Had the last event been ConnEnded, the call would have had to
-// return. If the step, or the client's slack, then ends without an outcome, that is reported as an omission.
+// A client can also violate a rule by doing nothing. If the last event were ConnEnded, the call would have to return
+// within the same step, or within the client's slack. Failing to do so is reported as an omission.
 package invariant

@@ -26,5 +26,5 @@ func Example() {
 	}
 	first := c.Failures()[0]
 	fmt.Printf("%s: %s\n", first.Property, first.Notes[0])
-	// Output: not-sent: the transport has accepted a byte of its request
+	// Output: not-sent: the transport accepted at least one byte of its request
 }

@@ -6,7 +6,7 @@ import (
 	"ticketing/model/trace"
 )
 
-// Config describes the cluster that a trace comes from.
+// Config describes the cluster that produced a trace.
 type Config struct {
 	Nodes      int        // number of server nodes, at most trace.MaxNodes
 	Clients    int        // number of clients, at most trace.MaxClients
@@ -14,18 +14,18 @@ type Config struct {
 	QueueMax   int        // maximum number of waiters per key
 	FirstToken uint64     // every granted token is greater than this
 	DriftPPM   int64      // maximum drift of a node's clock, in parts per million
-	ClientPPM  int64      // the same for a client's clock
-	TimerLag   trace.Time // maximum lateness of a node's timer
+	ClientPPM  int64      // maximum drift of a client's clock, in parts per million
+	TimerLag   trace.Time // how late a node's timer may fire
 	Addrs      []string   // the clients' configured addresses; address i belongs to node i % Nodes
-	SecretSize int        // length of the right secret in bytes, which a report of a wrong digest mentions
-	KeyNames   []string   // the keys as callers spell them, for reports; it may be nil
+	SecretSize int        // length of the correct secret in bytes, for reporting an incorrect digest
+	KeyNames   []string   // the key strings that callers use, for reports; may be nil
 
-	Traits trace.Traits // what the clients declare about themselves
+	Traits trace.Traits // the clients' declared features and timing bounds
 
-	// Policy has the options of the clients, with their defaults, if they are this module's core. They are then held to
-	// its policy too. If it is nil, only the contract is checked.
+	// Policy enables the policy checks for clients that use this module's core. It holds their options, with defaults
+	// applied. If Policy is nil, clients are checked only against the contract.
 	Policy *demux.Options
 }
 
-// A Score says what one run showed about each invariant.
+// A Score records which invariants a run exercised and which it violated.
 type Score = check.Score

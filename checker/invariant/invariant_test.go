@@ -229,7 +229,7 @@ func TestOmissionNamesItsEvent(t *testing.T) {
 	require.Equal(t, trace.Second, f.At)
 	require.Equal(t, []string{
 		`"moved n1:1" arrives at client 0 on connection 1`,
-		"the client must close connection 1 now, and does not (its slack is 10 ms)",
+		"the client should have closed connection 1 immediately (its slack is 10 ms)",
 	}, f.Evidence())
 }
 

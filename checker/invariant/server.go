@@ -14,20 +14,23 @@ import (
 
 const million = 1_000_000
 
-// a-token (rule.TokenGrows): Each grant has a higher token than all earlier ones.
-// a-lease (rule.LeaseEnds): Only the leader grants a lock, and only a free one. A grant lasts until it is released or
-// the lease that was asked for is over, and does not outlast that lease for long.
-// a-final (rule.Final): T, B and N come from the leader and are final. T does not come before the wait is over.
-// a-line (rule.LineWhole): The server executes only requests that a node has read in full.
+// This file checks four assumptions about the server:
+//
+//   - a-token (rule.TokenGrows): Each grant has a higher token than all earlier grants.
+//   - a-lease (rule.LeaseEnds): Only the leader grants locks, and only when they are free. A grant lasts until it is
+//     released or its requested lease expires, and not much longer.
+//   - a-final (rule.Final): The "timed-out", "busy" and "not-found" replies come from the leader and are final. An
+//     acquire does not time out before its wait expires.
+//   - a-line (rule.LineWhole): The server executes only requests that a node has read in full.
 
 // serverMonitor checks the protocol's assumptions about the server.
 //
-// It measures waits and leases in simulated time, allowing for the drift of the nodes' clocks. Each new leader may
-// restart a lease, and no lease has to expire while there is no leader or the leader is paused.
+// It measures waits and leases in simulated time, allowing for node clock drift. A new leader may restart every lease,
+// and leases need not expire while the leader is absent or paused.
 type serverMonitor struct {
-	failure  *trace.Failure // the first broken assumption
+	failure  *trace.Failure // the first violation
 	driftPPM trace.Time     `state:"config"`
-	maxLag   trace.Time     `state:"config"` // total lateness of all timers that can be due at the same instant
+	maxLag   trace.Time     `state:"config"` // worst-case combined lag of timers due at the same instant
 
 	leader     int16
 	paused     [trace.MaxNodes]bool
@@ -48,13 +51,13 @@ type lock struct {
 	latest   trace.Time // the lease must have expired by this time
 }
 
-// An acquire records what the server did with one owner. An owner can have several requests, because some clients
-// repeat an acquire (assumption a-owner).
+// An acquire records how the server handled one owner ID. An owner can have several requests because some clients
+// resend acquires (assumption a-owner).
 type acquire struct {
 	pending         uint8 // requests that nodes have read but not yet executed
 	denied, granted bool
-	lease           uint32     // the lease that the latest request asked for, in milliseconds
-	timeout         trace.Time // T must not be sent before this time
+	lease           uint32     // the latest request's lease, in milliseconds
+	timeout         trace.Time // the acquire must not time out before this time
 }
 
 func (s *serverMonitor) reset(c Config) {
@@ -77,7 +80,7 @@ func (s *serverMonitor) reset(c Config) {
 	}
 }
 
-// fail records that e breaks an assumption, unless one has been broken before.
+// fail records that e violates an assumption. Only the first violation is kept.
 func (s *serverMonitor) fail(e *trace.Event, assumption string, related trace.Kind, format string, args ...any) {
 	if s.failure == nil {
 		s.failure = check.NewFailure(e, assumption, related, fmt.Sprintf(format, args...))
@@ -92,7 +95,7 @@ func (s *serverMonitor) Holds(release facts.Name) bool {
 	return release.Key >= 0 && s.locks[release.Key].held && s.locks[release.Key].token == release.ID
 }
 
-// observe checks e against the assumptions, and updates the monitor's picture of the server.
+// observe checks e against the assumptions and updates the monitor's view of the server.
 func (s *serverMonitor) observe(e *trace.Event) {
 	if e.At > s.nextExpiry {
 		s.checkExpired(e, s.nextExpiry)
@@ -119,8 +122,9 @@ func (s *serverMonitor) observe(e *trace.Event) {
 			s.restartLeases(e.At)
 		}
 	case trace.ClockJumped:
-		// A node whose clock jumps ahead ends both leases and waits early. That fault is to be reported under a-lease,
-		// when a lease expires. So the leases stay as they are, and the waits shrink, lest a T break a-final first.
+		// A forward jump in a node's clock ends both leases and waits early. The fault should be reported under
+		// a-lease, so shorten only the expected waits. Otherwise an early timeout could be reported under a-final
+		// first.
 		if e.Client == trace.None {
 			s.shortenWaits(max(0, e.Jump))
 		}
@@ -129,22 +133,22 @@ func (s *serverMonitor) observe(e *trace.Event) {
 	}
 }
 
-// recordRequest records a request that a node has read, so that a later commit can be traced to it. It ignores an
-// acquire without an owner, and a release of a key that the workload does not use.
+// recordRequest records a request read by a node, so that a later commit can be matched to it. It ignores acquires with
+// no known owner and releases of keys outside the workload.
 func (s *serverMonitor) recordRequest(e *trace.Event) {
 	switch {
 	case e.Unfinished:
 		s.fail(e, rule.LineWhole, trace.FrameWritten, "that frame is incomplete")
 	case e.Frame == wire.OpAcquire && e.Owner.Client != trace.None:
 		a := s.acquireOf(e.Owner)
-		// A T may answer any of the pending requests, so the wait that ends first counts.
+		// A timeout may answer any of the owner's pending requests, so use the wait that ends first.
 		if timeout := e.At + s.minDuration(e.Wait); a.pending == 0 || timeout < a.timeout {
 			a.timeout = timeout
 		}
 		a.pending++
 		a.lease = e.Lease
 	case e.Frame == wire.OpRelease && e.Key != trace.None:
-		// A client that got a forged grant may release a token that is committed only later.
+		// A client that received a forged grant may release a token before the server commits it.
 		l := &s.locks[e.Key]
 		if (l.held && l.token == e.Token || e.Token > s.maxToken) && !slices.Contains(s.releases, e.Token) {
 			s.releases = append(s.releases, e.Token)
@@ -152,24 +156,24 @@ func (s *serverMonitor) recordRequest(e *trace.Event) {
 	}
 }
 
-// checkGrant checks that lock l may be granted as e says, and records the grant.
+// checkGrant validates and records e, a grant of lock l.
 func (s *serverMonitor) checkGrant(e *trace.Event, l *lock) {
 	switch {
 	case e.Node != s.leader:
-		s.fail(e, rule.LeaseEnds, trace.LeaderChanged, "node %d leads", s.leader)
+		s.fail(e, rule.LeaseEnds, trace.LeaderChanged, "node %d is the leader", s.leader)
 	case e.Token <= s.maxToken:
-		s.fail(e, rule.TokenGrows, trace.LockGranted, "token %s was committed before", trace.NumberText(s.maxToken))
+		s.fail(e, rule.TokenGrows, trace.LockGranted, "token %s was already committed", trace.NumberText(s.maxToken))
 	case l.held:
 		s.fail(e, rule.LeaseEnds, trace.LockGranted, "token %s holds the lock", trace.NumberText(l.token))
 	}
 	if e.Owner.Client != trace.None {
 		a := s.acquireOf(e.Owner)
 		switch {
-		case a.denied && a.pending == 0: // a denial is final for its request, not for a repetition of it
-			s.fail(e, rule.Final, trace.AcquireDenied, "T or B was sent for this owner")
+		case a.denied && a.pending == 0: // A denial is final unless the client resends the request.
+			s.fail(e, rule.Final, trace.AcquireDenied, "this owner was already sent a timed-out or busy reply")
 		case a.pending == 0:
 			s.fail(e, rule.LineWhole, trace.RequestRead, "no acquire with this owner is pending")
-		case a.pending == 1 && e.Lease < a.lease: // of several requests, an earlier one may have asked for less
+		case a.pending == 1 && e.Lease < a.lease: // With several requests pending, the lease may be an earlier one's.
 			s.fail(e, rule.LeaseEnds, trace.RequestRead, "the acquire asked for a lease of %d ms", a.lease)
 		default:
 			a.pending--
@@ -187,8 +191,8 @@ func (s *serverMonitor) checkGrant(e *trace.Event, l *lock) {
 	s.updateNextExpiry()
 }
 
-// checkRegrant checks that a repeated acquire gets only the grant that its own owner holds. The assumption a-owner
-// permits that much. Anything else gives the lock a second holder, and is reported under a-lease.
+// checkRegrant checks that a repeated acquire receives only the grant its owner already holds, as assumption a-owner
+// permits. Any other grant would give the lock a second holder and is reported under a-lease.
 func (s *serverMonitor) checkRegrant(e *trace.Event, l *lock) {
 	a := s.acquireOf(e.Owner)
 	switch {
@@ -199,11 +203,11 @@ func (s *serverMonitor) checkRegrant(e *trace.Event, l *lock) {
 	}
 }
 
-// checkDenial checks that the T or B in e comes from the leader and answers a pending acquire, and that a T does not
-// come early. It records the denial.
+// checkDenial validates and records a "timed-out" or "busy" reply. The reply must come from the leader and answer a
+// pending acquire, and a timeout must not be early.
 func (s *serverMonitor) checkDenial(e *trace.Event) {
 	if e.Node != s.leader {
-		s.fail(e, rule.Final, trace.LeaderChanged, "node %d leads", s.leader)
+		s.fail(e, rule.Final, trace.LeaderChanged, "node %d is the leader", s.leader)
 	}
 	if e.Owner.Client == trace.None {
 		return
@@ -211,36 +215,37 @@ func (s *serverMonitor) checkDenial(e *trace.Event) {
 	switch a := s.acquireOf(e.Owner); {
 	case a.granted && a.pending == 0:
 		s.fail(e, rule.Final, trace.LockGranted, "the acquire was granted")
-	case a.denied && a.pending == 0: // a repetition of the same denial
+	case a.denied && a.pending == 0: // Repeating a denial is harmless.
 	case a.pending == 0:
-		s.fail(e, rule.LineWhole, trace.AcquireCalled, "no node read an acquire of this owner")
+		s.fail(e, rule.LineWhole, trace.AcquireCalled, "no node read an acquire with this owner")
 	case e.Frame == wire.OpTimedOut && e.At < a.timeout:
-		s.fail(e, rule.Final, trace.RequestRead, "the wait lasts at least %v longer", time.Duration(a.timeout-e.At))
+		s.fail(e, rule.Final, trace.RequestRead, "the wait ended at least %v early", time.Duration(a.timeout-e.At))
 	default:
 		a.pending--
 		a.denied = true
 	}
 }
 
-// checkNotFound checks that the N in e comes from the leader, and is not about the token that holds lock l.
+// checkNotFound checks that a "not-found" reply comes from the leader and does not refer to the token currently holding
+// l.
 func (s *serverMonitor) checkNotFound(e *trace.Event, l *lock) {
 	switch {
 	case e.Node != s.leader:
-		s.fail(e, rule.Final, trace.LeaderChanged, "node %d leads", s.leader)
+		s.fail(e, rule.Final, trace.LeaderChanged, "node %d is the leader", s.leader)
 	case l.held && l.token == e.Token:
 		s.fail(e, rule.Final, trace.LockGranted, "token %s holds the lock", trace.NumberText(l.token))
 	}
 }
 
-// checkFreed checks that the grant of lock l ends by a release or after its full lease, and records that l is free.
+// checkFreed checks that l was either released or held for its full lease, and marks it as free.
 func (s *serverMonitor) checkFreed(e *trace.Event, l *lock) {
 	switch {
 	case !l.held || l.token != e.Token:
 		s.fail(e, rule.LeaseEnds, trace.LockFreed, "that token does not hold the lock")
 	case e.Released && !slices.Contains(s.releases, e.Token):
-		s.fail(e, rule.LeaseEnds, trace.LockGranted, "no node read an R for it")
+		s.fail(e, rule.LeaseEnds, trace.LockGranted, "no node read a release for this token")
 	case !e.Released && e.At < l.earliest:
-		s.fail(e, rule.LeaseEnds, trace.LockGranted, "a lease of %d ms lasts at least %v longer", l.lease,
+		s.fail(e, rule.LeaseEnds, trace.LockGranted, "a lease of %d ms expired at least %v early", l.lease,
 			time.Duration(l.earliest-e.At))
 	}
 	s.releases = slices.DeleteFunc(s.releases, func(token uint64) bool { return token == e.Token })
@@ -248,7 +253,7 @@ func (s *serverMonitor) checkFreed(e *trace.Event, l *lock) {
 	s.updateNextExpiry()
 }
 
-// restartLeases allows every lease to run in full again from now.
+// restartLeases allows every held lock to last a full lease from now.
 func (s *serverMonitor) restartLeases(now trace.Time) {
 	for i := range s.locks {
 		if l := &s.locks[i]; l.held {
@@ -258,7 +263,7 @@ func (s *serverMonitor) restartLeases(now trace.Time) {
 	s.updateNextExpiry()
 }
 
-// updateNextExpiry recomputes nextExpiry. No lease has to expire while there is no leader, or the leader is paused.
+// updateNextExpiry recomputes nextExpiry. Leases need not expire while the leader is absent or paused.
 func (s *serverMonitor) updateNextExpiry() {
 	s.nextExpiry = trace.Never
 	for i := range s.locks {
@@ -268,7 +273,7 @@ func (s *serverMonitor) updateNextExpiry() {
 	}
 }
 
-// checkExpired reports a lock that is still held although its lease had to expire by the given time.
+// checkExpired reports a held lock whose lease should have expired by the given time.
 func (s *serverMonitor) checkExpired(e *trace.Event, by trace.Time) {
 	for i := range s.locks {
 		if l := &s.locks[i]; l.held && l.latest <= by {
@@ -278,7 +283,7 @@ func (s *serverMonitor) checkExpired(e *trace.Event, by trace.Time) {
 	}
 }
 
-// minDuration returns the simulated time in which the fastest allowed clock advances by ms milliseconds.
+// minDuration returns the simulated time it takes the fastest allowed clock to advance by ms milliseconds.
 func (s *serverMonitor) minDuration(ms uint32) trace.Time {
 	return trace.Time(ms) * (million * million / (million + s.driftPPM))
 }
@@ -290,12 +295,12 @@ func (s *serverMonitor) maxDuration(ms uint32) trace.Time {
 	return trace.Time(ms)*((slow+1)*(million+2*s.driftPPM)/million+1) + s.maxLag
 }
 
-// acquireOf returns the record of an owner, adding one if needed.
+// acquireOf returns the record for owner, creating it if needed.
 func (s *serverMonitor) acquireOf(owner trace.Owner) *acquire {
 	return s.acquires[owner.Client].Add(facts.Name{ID: owner.N})
 }
 
-// shortenWaits lets the wait of every acquire end earlier by the given time.
+// shortenWaits allows every acquire to time out earlier by the given duration.
 func (s *serverMonitor) shortenWaits(by trace.Time) {
 	for _, acquires := range &s.acquires {
 		for i := range acquires {

@@ -9,9 +9,13 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file says when the client has to close a connection: after a fatal frame (moved, backoff, fatal, unmatched), to
-// take back a cancelled acquire (cancel), and when something on it stalls (stall). During Close, the client need not
-// read on, and checkShutDown takes over.
+// This file checks that the client closes a connection when required:
+//
+//   - after a fatal frame (rules moved, backoff, fatal and unmatched)
+//   - to withdraw a cancelled acquire (rule cancel)
+//   - when an operation on the connection stalls (rule stall)
+//
+// Once Close is called, the client may stop reading, so checkShutDown applies instead.
 
 // checkFatalFrames reports each connection that stays open after a fatal frame.
 func checkFatalFrames(v *check.View) {
@@ -21,21 +25,24 @@ func checkFatalFrames(v *check.View) {
 			continue
 		}
 		frame := v.FatalEvent(conn)
-		note := "the client must close " + facts.ConnText(conn.ID) + " now, and does not"
+		note := "the client should have closed " + facts.ConnText(conn.ID) + " immediately"
 		if conn.FatalRule == rule.Unmatched {
-			named := facts.First(v.Calls, func(call *facts.Call) bool { return call.Name == facts.NameOf(frame) })
-			note = "no request waits for this reply, but the connection stays open" + otherConnText(named, conn.ID)
+			named := facts.First(v.Calls, func(call *facts.Call) bool {
+				return call.Name == facts.NameOf(frame)
+			})
+			note = "this reply matches no request, but the connection stayed open" + otherConnText(named, conn.ID)
 		}
 		omitReaction(v, conn.FatalRule, frame, facts.MarkOfKind(trace.ConnOpened), note)
 	}
 }
 
-// mustCloseForFrame reports whether conn is up, and has delivered a fatal frame that the client has to read.
+// mustCloseForFrame reports whether conn is still up after delivering a fatal frame that the client is required to
+// read.
 func mustCloseForFrame(v *check.View, conn *facts.Conn) bool {
 	return conn.SawFatal() && !conn.Down && !conn.Torn && !conn.Tainted && !v.Shutdown.Called
 }
 
-// countClose counts the invariants that the client keeps by closing a connection.
+// countClose counts the invariants that the client satisfies by closing a connection.
 func countClose(v *check.View) {
 	switch conn := v.Conn; {
 	case conn == nil:
@@ -48,9 +55,9 @@ func countClose(v *check.View) {
 	}
 }
 
-// cancels requires the client to close the connection of an acquire that is both written and cancelled, because the
-// protocol has no other way to take a request back. That is not judged if something else may have ended the call first:
-// its reply, a timer or Close. The client may keep the connection after those.
+// cancels verifies that the client closes the connection when a written acquire is cancelled, because the protocol
+// offers no other way to withdraw a request. The connection may stay open if a reply, a timeout or Close could have
+// ended the call first.
 type cancels struct {
 	open []cancel `state:"unused: slack"`
 }
@@ -59,7 +66,7 @@ type cancel struct {
 	conn    trace.ConnID
 	request facts.Name
 	at      facts.Moment
-	timeout facts.Moment // from when a timer may end the call
+	timeout facts.Moment // the earliest moment at which the call may time out
 	event   facts.Mark
 }
 
@@ -70,7 +77,7 @@ func (k *cancels) observe(v *check.View) {
 	case e.Kind == trace.CancelCalled && call.WaitsOn(call.Conn):
 		k.open = append(k.open, cancel{call.Conn, call.Name, v.Now(), earliestTimeout(v, call), facts.MarkOf(e)})
 	case e.Kind == trace.FrameWritten && call.Cancelled && !call.DoneBefore:
-		// The cancel has raced with the write. The client has not held the request back, so it has to take it back.
+		// The cancellation raced with the write. Since the client wrote the request anyway, it must now withdraw it.
 		k.open = append(k.open, cancel{e.Conn, facts.NameOf(e), v.Now(), earliestTimeout(v, call), call.Cancel})
 	}
 }
@@ -83,14 +90,14 @@ func (k *cancels) check(v *check.View) {
 		if !v.HasReacted(c.at) {
 			return false
 		}
-		// This may run long after the client has had to act, and a timer counts only if it may have fired by then.
+		// This check may run long after the close was due, so consider only timeouts that could have fired by then.
 		overdueFor := max(0, v.Now().Free-c.at.Free-v.Traits.Slack-facts.Resolution)
 		raced := v.MayHavePassed(c.timeout, overdueFor) || v.Shutdown.Called
 
 		conn := v.FindConn(c.conn)
 		if !raced && v.FindRequest(c.conn, c.request) != nil && conn.IsUsable() && !conn.Tainted {
 			omitReaction(v, rule.Cancel, v.EventOf(&c.event), facts.MarkOfKind(trace.FrameSent),
-				"the request of the cancelled call was written, but its connection stays open")
+				"the cancelled call's request was written, but its connection stayed open")
 		}
 		return true
 	})
@@ -98,8 +105,8 @@ func (k *cancels) check(v *check.View) {
 
 func (k *cancels) copyFrom(src *cancels) { k.open = append(k.open[:0], src.open...) }
 
-// checkStalls reports each connection that stays open although something on it has stalled for twice the client's
-// longest timeout. A client may test a stalled connection first, which takes a timeout of its own.
+// checkStalls reports connections that stay open after an operation has stalled for twice the client's longest timeout.
+// The limit is doubled because a client may probe a stalled connection first, and the probe must time out too.
 func checkStalls(v *check.View) {
 	for i := range v.Conns {
 		conn := &v.Conns[i]
@@ -108,17 +115,17 @@ func checkStalls(v *check.View) {
 			continue
 		}
 		if start, since := oldestWork(v, conn); start != nil && v.HasPassed(since, limit) {
-			v.Omit(rule.Stall, v.EventOf(start), facts.MarkOfKind(trace.DialStarted), "that stalls for %s, twice "+
-				"the client's longest timeout, and the client does not close the connection", trace.Span(limit))
+			v.Omit(rule.Stall, v.EventOf(start), facts.MarkOfKind(trace.DialStarted), "this stalled for %s, twice "+
+				"the client's longest timeout, but the client did not close the connection", trace.Span(limit))
 		}
 	}
 }
 
-// oldestWork returns the event that has started the oldest work on conn which needs a timer of its own, and since when
-// that work has been waiting. It returns nil if there is none. The request of a call needs no such timer: the client
-// may end the call and keep the connection.
+// oldestWork finds the oldest operation on conn that must close the connection if it stalls: a handshake, a write, or a
+// release the client started itself. It returns the operation's first event and when it began waiting, or nil if there
+// is none. Callers' requests are excluded because the client may fail the call and keep the connection.
 func oldestWork(v *check.View, conn *facts.Conn) (start *facts.Mark, since facts.Moment) {
-	// The write of a real process is over once its socket has taken the bytes, however long the trace shows it as
+	// A real process considers a write complete once the socket buffers the bytes, even if the trace still shows it as
 	// pending.
 	accepted := v.Traits.Sockets && conn.Write.Size > 0
 	switch {
@@ -134,6 +141,6 @@ func oldestWork(v *check.View, conn *facts.Conn) (start *facts.Mark, since facts
 	if own == nil {
 		return nil, since
 	}
-	// A client may take any reply for a sign of life.
+	// A client may treat any reply as proof that the connection is alive.
 	return &own.Frame, facts.Later(own.WrittenAt, conn.HeardAt)
 }

@@ -1,35 +1,39 @@
-// Package contract checks what binds every client: the rules and the guarantees of client/PROTOCOL.md. It knows no
-// design and no exact timer, only the bounds in [trace.Traits]. There are three kinds of checks.
+// Package contract checks a trace against the rules and guarantees in client/PROTOCOL.md, which apply to every client.
+// It assumes nothing about a client's design or timers beyond the bounds in [trace.Traits]. There are three kinds of
+// checks.
 //
-// Safety holds always, and needs no timeout:
+// Safety checks always apply and involve no timeouts:
 //
-//	results.go    a result is that of the call's reply, and agrees with what the server has committed
-//	sent.go       NotSent and Indeterminate are true, and no acquire is sent twice
-//	requests.go   a request is well-formed, and asks for what its caller has asked for
+//	results.go    a call's result matches its reply and the server's committed state
+//	sent.go       NotSent and Indeterminate are accurate, and no acquire is sent twice
+//	requests.go   a request is well-formed and matches its caller's arguments
 //	releases.go   no token is guessed, and no lock in use is released
 //
-// A reaction is owed within a generous bound: the slack after an input, or a multiple of the longest timeout:
+// Reaction checks require the client to act within a generous bound, either its slack (the declared time it needs to
+// react to an input) or a multiple of its longest timeout:
 //
-//	returns.go    a call returns
-//	closes.go     a connection is closed
-//	shutdown.go   Close ends everything
-//	orphans.go    a grant that no caller gets is released
-//	races.go      also if it has raced with a cancel or a timer, unless the connection is closed
-//	dials.go      the next dial follows the hint, and comes after a pause
-//	progress.go   the client keeps dialing, and gets past broken nodes
+//	returns.go    calls return
+//	closes.go     broken connections are closed
+//	shutdown.go   Close ends all calls and connections
+//	orphans.go    a grant that reaches no caller is released
+//	races.go      a grant that races with a cancellation or timeout is released, or its connection is closed
+//	dials.go      dials follow leader hints and back off after errors
+//	progress.go   the client keeps dialing and moves on from broken nodes
 //
-// No harm is demanded only for a call that nothing has disturbed, or that has its reply:
+// No-harm checks apply only to calls that are undisturbed or already answered:
 //
-//	disturbance.go  what that means
-//	harm.go         no needless failure, close or delay
+//	disturbance.go  defines when a call is undisturbed
+//	harm.go         the client does not fail or delay a call, or close its connection, without reason
 //
-// Where two inputs race, the answer to either passes, but one is owed. Where the trace cannot tell which request is
-// whose, the contract does not judge. A sweep has thousands of other cases in which it can. So a false alarm is never
-// repaired by a special case: either an assumption was wrong and the check has to demand less, or a disturbance is
-// missing.
+// When two inputs race, the client may act as if either came first, but it must react to one of them. When the trace
+// does not show which call a request belongs to, the case is skipped, since a sweep provides thousands of unambiguous
+// ones.
 //
-// Package facts defines the terms, and records all that more than one check needs. Each check has its own state, if it
-// has any, and copies and encodes that itself.
+// Do not fix a false alarm by adding a special case. A false alarm means that either the check assumes too much and
+// should be relaxed, or the list of disturbances is incomplete.
+//
+// Package facts defines the terms used here and records the state that checks share. A check with private state is
+// responsible for copying and encoding it.
 package contract
 
 import (
@@ -38,7 +42,7 @@ import (
 	"ticketing/model/trace"
 )
 
-// Checks has the state of the checks for one client. The zero value is that at the start of a run.
+// Checks holds the state of the contract checks for one client. The zero value is ready for a new run.
 type Checks struct {
 	disturbance disturbance
 	unwritten   unwritten
@@ -53,8 +57,8 @@ type Checks struct {
 	delay       delay
 }
 
-// Observe checks an event of the client. Reports lead with the first failure, so of two checks that detect the same
-// mistake, the more specific comes first.
+// Observe checks one client event. Reports lead with the first failure, so when two checks can detect the same mistake,
+// the more specific one runs first.
 func (k *Checks) Observe(v *check.View) {
 	d := &k.disturbance
 	d.update(v)
@@ -90,7 +94,7 @@ func (k *Checks) Observe(v *check.View) {
 	k.unwritten.observe(v)
 	k.orphans.observe(v, d)
 	k.racedGrant.observe(v, &k.orphans)
-	// To save time, the remaining checks do not see a routine event, unless it comes with a new disturbance.
+	// As an optimization, the remaining checks skip routine events unless there is a new disturbance.
 	if d.fresh || !v.IsRoutine() {
 		k.cancels.observe(v)
 		k.hint.observe(v, d)
@@ -104,7 +108,7 @@ func (k *Checks) Observe(v *check.View) {
 	d.record(v)
 }
 
-// CheckReactions reports what the client has had to do within its slack, and has not done.
+// CheckReactions reports required actions that the client failed to take within its slack.
 func (k *Checks) CheckReactions(v *check.View) {
 	checkCallsReact(v)
 	checkFatalFrames(v)
@@ -115,7 +119,7 @@ func (k *Checks) CheckReactions(v *check.View) {
 	k.delay.check(v, &k.disturbance)
 }
 
-// CheckTimers reports what the client has had to give up by now, and has not.
+// CheckTimers reports operations that the client should have timed out by now.
 func (k *Checks) CheckTimers(v *check.View) {
 	checkStalls(v)
 	checkCallsEnd(v)
@@ -124,7 +128,7 @@ func (k *Checks) CheckTimers(v *check.View) {
 	k.standstill.check(v)
 }
 
-// CopyFrom makes k equal to src. It reuses the receiver's memory.
+// CopyFrom copies src into k, reusing k's buffers.
 func (k *Checks) CopyFrom(src *Checks) {
 	k.disturbance = src.disturbance
 	k.unwritten.copyFrom(&src.unwritten)

@@ -9,10 +9,10 @@ import (
 	"ticketing/model/wire03"
 )
 
-// This file checks where and when a client dials. A dial shows what a client has made of a frame only if it has one
-// connection at a time. In a pool, the dial may be for any other place.
+// This file checks where and when a client dials. A dial can be attributed to a preceding frame only if the client uses
+// one connection at a time; a pooled client may be dialing for a different pool entry.
 
-// checkAddress forbids dialing an address that is not configured. The client can have got it only from an M or L.
+// checkAddress reports a dial to an unconfigured address, which the client can only have learned from a leader hint.
 func checkAddress(v *check.View, latest *hint) {
 	if v.Event.Node != trace.None {
 		return
@@ -24,23 +24,26 @@ func checkAddress(v *check.View, latest *hint) {
 	v.FailAll(rule.Moved, others, facts.MarkOfKind(trace.ReplyRead), "that address is not configured")
 }
 
-// mayDialForOther reports whether the dial in the current event may have been decided before the latest frame was read,
-// because a thread was held up, or is not the client's usual one. Nor has a client shown how many connections it keeps
-// before it has had the time to dial them all.
+// mayDialForOther reports whether the current dial may be unrelated to the last frame read, for one of these reasons:
+//
+//   - A thread decided to dial before the frame arrived but was held up.
+//   - The client just started and may still be filling a connection pool.
+//   - The client is shutting down and may not follow its usual dial logic.
 func mayDialForOther(v *check.View) bool {
 	return v.HasSlack() && (v.RecentDelay() > 0 || !v.HasReacted(v.FirstDialAt)) || v.Shutdown.Called
 }
 
-// hint requires the next dial to go to the node that an M or L has named (moved, notice). That is judged only if the
-// client is calm, or the node has served it before. Otherwise the hint may be one of a chain, which may be a cycle.
+// hint verifies that the client's next dial follows a leader hint (rules moved and notice). The check applies only if
+// the client is stable or the hinting node has already served it. Otherwise the hint may be part of a redirect loop,
+// which the client need not follow.
 type hint struct {
 	given bool
 	node  int16
-	addr  int        `state:"report"` // the index of the address by which the frame has named the node
+	addr  int        `state:"report"` // index of the hinted address in Config.Addrs
 	frame facts.Mark `state:"neutral: its kind of frame is encoded"`
 	at    facts.Moment
 
-	others rule.Set `state:"report"` // the further rules that require the client to keep the hint
+	others rule.Set `state:"report"` // additional rules that require the client to keep the hint
 }
 
 func (k *hint) observe(v *check.View, d *disturbance) {
@@ -63,23 +66,23 @@ func (k *hint) observe(v *check.View, d *disturbance) {
 	}
 }
 
-// isVoidedBy reports whether the current event leaves open what the client does with the hint.
+// isVoidedBy reports whether the current event frees the client from following the hint.
 func (k *hint) isVoidedBy(v *check.View, d *disturbance) bool {
 	switch e := v.Event; {
 	case v.MayHavePassed(k.at, v.Traits.ShortestTimeout):
 		return true
 	case d.fresh && !v.HasReacted(k.at):
-		return true // The client may give up the connection before it reads the hint.
+		return true // The client may abandon the connection before it reads the hint.
 	case e.Kind == trace.AcquireCalled, e.Kind == trace.ReleaseCalled:
-		return v.UsableConns() == 0 // A pool that grows with its calls may dial for this one, and has not shown yet.
+		return v.UsableConns() == 0 // A client that grows its pool on demand may dial any node for the new call.
 	case e.Kind == trace.ReplyRead:
-		// A node that still answers has shown the hint to be wrong, and an E may make the client forget it.
+		// The hint is stale if the node is still answering requests, and some errors allow the client to discard it.
 		return v.Request != nil || e.Frame == wire.OpError && !keepsHint(e)
 	}
 	return false
 }
 
-// keepsHint reports whether e has one of the two errors that must leave the hint alone.
+// keepsHint reports whether e is a not_active or auth_failed error, neither of which clears the leader hint.
 func keepsHint(e *trace.Event) bool {
 	code := facts.ErrorCode(e)
 	return code != "" && code != wire03.CodeNoLeader
@@ -108,19 +111,19 @@ func (k *hint) encode(e *facts.Encoder) {
 	}
 }
 
-// pause forbids a dial at the very moment of an error that requires a back-off (backoff). Any pause will do. A client
-// that has a connection to each node may back off from each separately.
+// pause verifies that the client does not redial immediately after an error that requires a backoff (rule backoff). Any
+// nonzero pause is enough. A client with one connection per node may back off from each node separately.
 type pause struct {
 	owed     bool
 	node     int16
 	error    facts.Mark   `state:"report"`
-	at       facts.Moment `state:"derived: owed, which ends when time passes"`
-	siblings bool         // the client has had two connections to one node at once
+	at       facts.Moment `state:"derived: required, which ends when time passes"`
+	siblings bool         // the client has had two concurrent connections to the same node
 }
 
 func (k *pause) observe(v *check.View, d *disturbance) {
 	e := v.Event
-	// Something else may make the client dial at that moment.
+	// A new call or disturbance at the same instant could also explain an immediate dial.
 	isCall := e.Kind == trace.AcquireCalled || e.Kind == trace.ReleaseCalled
 	if k.owed && (d.fresh || isCall) && v.Reading == k.at.Reading {
 		k.owed = false
@@ -145,7 +148,7 @@ func (k *pause) checkDial(v *check.View) {
 	case v.Reading != k.at.Reading:
 		v.Count(rule.Backoff)
 	case !mayDialForOther(v):
-		v.Fail(rule.Backoff, k.error, "that is at the very moment of %v, after which the client must pause", k.error)
+		v.Fail(rule.Backoff, k.error, "the client dialed immediately after %v instead of backing off", k.error)
 	}
 }
 
@@ -157,12 +160,12 @@ func (k *pause) encode(e *facts.Encoder) {
 	}
 }
 
-// pace forbids trying again and again without a pause (paced). A dial is hasty if it comes at the moment at which a
-// connection goes down, and less than hastyWithin after the dial before it. A client may make so many in a row that it
-// tries each address twice, and hastyMax more.
+// pace detects a client that retries in a tight loop (rule paced). A dial is unpaced if it starts the instant a
+// connection goes down and within unpacedWithin of the previous dial. The limit on consecutive unpaced dials is two per
+// address plus maxUnpaced.
 type pace struct {
-	hasty    int        // how many dials in a row were hasty, without a call or a return between them
-	dialedAt trace.Time // on the simulator's clock, which never stands still
+	hasty    int        // consecutive unpaced dials since a call last started or returned
+	dialedAt trace.Time // on the simulator's clock, which is unaffected by clock faults
 	downAt   trace.Time
 	wentDown bool // a connection has gone down since the latest dial
 }
@@ -185,13 +188,13 @@ func (k *pace) observe(v *check.View) {
 	}
 }
 
-// checkRetry holds a client that keeps its connections after an error reply to a pace, too. It may get around all nodes
-// once without a pause.
+// checkRetry applies rule paced to clients that retry on open connections after an error reply. The limit lets a client
+// try every node once without pausing.
 func checkRetry(v *check.View) {
 	call := v.Call
 	if call != nil && v.RejectionsInARow(call) > trace.MaxNodes && !call.Tainted && !v.IsShared(call) {
 		v.FailAll(facts.MostSpecific(call.ReplyRules), rule.Paced.Set(), call.Reply,
-			"the call was rejected %d times in a row, and sent again without a pause", v.RejectionsInARow(call))
+			"the call was rejected %d times in a row and resent without a pause", v.RejectionsInARow(call))
 	}
 }
 
@@ -208,7 +211,7 @@ func (k *pace) checkDial(v *check.View) {
 	}
 	if k.hasty++; k.hasty > hastyMax+2*len(v.Addrs) {
 		v.Fail(rule.Paced, facts.MarkOfKind(trace.DialStarted),
-			"the client has dialed %d times in a row without a pause, and more often than once in %s", k.hasty,
+			"the client dialed %d times in a row without a pause, less than %s apart", k.hasty,
 			trace.Span(hastyWithin))
 		k.hasty = 0
 	}

@@ -8,73 +8,74 @@ import (
 	"ticketing/model/trace"
 )
 
-// A disturbance is anything that some correct client answers by giving up work:
+// disturbance tracks whether the client has a legitimate reason to abandon work. A disturbance is any event that could
+// cause a correct client to do so:
 //
-//   - a connection fails: its dial, a write, a fatal frame, an error reply, or its end
-//   - a caller gives up: by a cancel, a deadline or Close
-//   - a call ends without a result, or a reply comes for a caller who has left
-//   - something has waited for so long that a timer may fire, or the client has been held up for that long
-//   - a release is under way that no caller waits for, whose timers the trace does not show
+//   - A connection fails, through a failed dial or write, a fatal frame, an error reply or a disconnect.
+//   - A caller gives up, through cancellation, a deadline or Close.
+//   - A call ends without a result, or a reply arrives after its caller gave up.
+//   - An operation waits, or the client is held up, long enough for a timeout to fire.
+//   - A background release is in flight. The trace does not show when it may time out.
 //
-// The contract does not ask what the client gives up then. One may close only that connection, another its whole pool,
-// and a third may refuse all calls for a while. So a disturbance concerns every call, until the client is calm again:
-// a call that began after the latest disturbance has got its reply. A call is undisturbed if it began while the client
-// was calm, and nothing has disturbed since.
+// The contract does not specify how much work the client abandons. One client may close only the affected connection,
+// another its whole pool, and a third may reject all calls for a while. A disturbance therefore affects every call
+// until the client is stable again, meaning that a call started after the last disturbance has received its reply. A
+// call is undisturbed if it started while the client was stable and no disturbance has occurred since.
 //
-// Before its request is written, a call may also have to wait for a connection, and some clients fail it instead. So it
-// is judged only if the client has been ready, too: see isReady.
+// Some clients fail a call rather than wait for a connection, so a call whose request is not yet written is checked
+// only if the client was also ready; see isReady.
 //
-// None of that excuses a client that ignores a reply. For that, a disturbance has to race with the reply, and has to
-// come from outside: a call or a connection that the client gives up by itself would let it renew its own excuse.
+// A client may ignore a reply only if an external disturbance races with it. Calls and connections that the client
+// abandons on its own do not count, or it could keep itself exempt indefinitely.
 type disturbance struct {
 	latest  facts.Moment `state:"neutral: its order is encoded"` // the latest disturbance
-	warning facts.Moment // the latest disturbance, L or B; after those two, a client may hold back new calls
-	outside facts.Moment `state:"unused: slack"` // the latest disturbance that is not the client's own doing
+	warning facts.Moment // the latest disturbance, "notice" or "busy"; any of these may delay new calls
+	outside facts.Moment `state:"unused: slack"` // the latest disturbance not caused by the client itself
 
-	troubled bool         // the client is not calm
-	calmFrom facts.Moment `state:"neutral: its order is encoded"` // when it last became calm
+	troubled bool         // the client has not yet recovered from the latest disturbance
+	calmFrom facts.Moment `state:"neutral: its order is encoded"` // when the client last became stable
 
-	served    bool         // a call that began after the latest warning has got its reply
+	served    bool         // a call started after the latest warning received its reply
 	ready     bool         // see isReady
-	readyFrom facts.Moment `state:"neutral: its order is encoded"` // when it last became ready
+	readyFrom facts.Moment `state:"neutral: its order is encoded"` // when the client last became ready
 
-	fresh bool `state:"scratch"` // the current event comes with a disturbance that does not follow from an earlier one
+	fresh bool `state:"scratch"` // the current event brings a new disturbance, not the aftermath of an old one
 }
 
-// isUndisturbed reports whether the client has had no reason to give up call.
+// isUndisturbed reports whether nothing has happened that would justify abandoning call.
 func (d *disturbance) isUndisturbed(v *check.View, call *facts.Call) bool {
 	return !d.troubled && !call.Tainted && v.Precedes(d.calmFrom, call.Start)
 }
 
-// hasFoundReady reports whether call is undisturbed, and the client has been ready to write it since before it began.
+// hasFoundReady reports whether call is undisturbed and the client has been ready to write since before the call began.
 func (d *disturbance) hasFoundReady(v *check.View, call *facts.Call) bool {
 	return d.isUndisturbed(v, call) && d.ready && v.Precedes(d.readyFrom, call.Start)
 }
 
-// hasUnracedReply reports whether the client has had to read the reply to call, and nothing from outside has come at
-// about the same time or since: no cancel, timer, Close or new failure. It does not matter what came earlier.
+// hasUnracedReply reports whether call has a reply that the client must use, because no cancellation, timeout, Close or
+// new failure raced with it or followed it. Earlier disturbances are irrelevant.
 func (d *disturbance) hasUnracedReply(v *check.View, call *facts.Call) bool {
 	if call.Stage != facts.Answered || call.Tainted || call.Cancelled || v.Shutdown.Called {
 		return false
 	}
-	// A client need not read on after a fatal frame or a failed write.
+	// A client may stop reading after a fatal frame or a failed write.
 	if conn := v.FindConn(call.Conn); call.AfterFatal || conn == nil || conn.Torn {
 		return false
 	}
 	return v.Precedes(d.outside, call.ChangedAt) && !v.IsTimerDue()
 }
 
-// mayBackOff reports whether a part of the client may still be backing off from a disturbance, although another part
-// serves calls again: one place of a pool, or a circuit breaker that guards only the acquires.
+// mayBackOff reports whether part of the client may still be backing off even though calls are succeeding again.
+// Examples are one entry in a connection pool, or a circuit breaker that applies only to acquires.
 func (d *disturbance) mayBackOff(v *check.View) bool {
 	return !v.HasPassed(d.warning, v.Traits.LongestTimeout)
 }
 
-// isQuiet reports whether the client has dealt with all earlier disturbances, so that none races with the current
+// isQuiet reports whether the client has had time to handle all earlier disturbances, so none can race with the current
 // event.
 func (d *disturbance) isQuiet(v *check.View) bool { return v.HasReacted(d.latest) }
 
-// update looks for the disturbances that the passing of time brings. It runs before the checks of an event.
+// update detects new disturbances caused by elapsed time or by the current event. It runs before the event is checked.
 func (d *disturbance) update(v *check.View) {
 	d.fresh = v.BeginsStep && mayTimeOut(v)
 	if d.fresh {
@@ -82,13 +83,13 @@ func (d *disturbance) update(v *check.View) {
 	}
 	d.fresh = d.fresh || isDisturbance(v)
 
-	// Closing a connection is the client's own doing, unless a timer has made it do so.
+	// When the client closes a connection, the close counts as external only if a timer may have triggered it.
 	if d.fresh && (v.Event.Kind != trace.ConnClosed || v.IsTimerDue()) {
 		d.outside = v.Now()
 	}
 }
 
-// record takes in the current event, after the checks have seen it.
+// record updates d with the current event. It runs after the event is checked.
 func (d *disturbance) record(v *check.View) {
 	e := v.Event
 	switch {
@@ -110,10 +111,12 @@ func (d *disturbance) disturb(v *check.View) {
 	d.troubled, d.served, d.ready = true, false, false
 }
 
-// recordReply calms the client if the reply in the current event shows that it serves calls again.
+// recordReply marks the client as stable if the current reply shows that it is serving calls again.
 func (d *disturbance) recordReply(v *check.View) {
 	req := v.Request
-	call := facts.First(v.Calls, func(call *facts.Call) bool { return call.Name == req.Name && call.WaitsOn(req.Conn) })
+	call := facts.First(v.Calls, func(call *facts.Call) bool {
+		return call.Name == req.Name && call.WaitsOn(req.Conn)
+	})
 	if call == nil || facts.First(v.Conns, isDoomed) != nil || v.IsShared(call) || v.Shutdown.Called {
 		return
 	}
@@ -123,7 +126,7 @@ func (d *disturbance) recordReply(v *check.View) {
 	d.served = v.Precedes(d.warning, call.Start)
 }
 
-// isDoomed reports whether conn is up, but the client may close it at any time.
+// isDoomed reports whether conn is still up but may be closed by the client at any time.
 func isDoomed(conn *facts.Conn) bool { return !conn.Down && (!conn.IsUsable() || conn.Tainted) }
 
 // isDisturbance reports whether the current event is a new disturbance.
@@ -132,7 +135,7 @@ func isDisturbance(v *check.View) bool {
 	case trace.CloseCalled, trace.ClockJumped:
 		return true
 	case trace.CancelCalled:
-		return v.Call != nil // A cancel after the return must do nothing.
+		return v.Call != nil // Cancelling a call that already returned must have no effect.
 	case trace.AcquireCalled, trace.ReleaseCalled:
 		return e.Fault == fault.DoneContext || e.Deadline != 0 && e.Local+e.Deadline < v.Highest+facts.Resolution
 	case trace.WriteEnded, trace.FaultInjected:
@@ -145,15 +148,15 @@ func isDisturbance(v *check.View) bool {
 		return v.IsFatal(e) || req != nil && (!facts.IsResult(e.Frame) || req.Abandoned && !req.IsLeaderCheck())
 	case trace.ConnEnded:
 		return conn != nil && !conn.Down
-	case trace.ConnClosed: // A client may close a connection that it is done with, and that harms nobody.
+	case trace.ConnClosed: // Closing an idle, established connection is harmless.
 		carries := func(req *facts.Request) bool { return req.Conn == e.Conn }
 		return conn != nil && conn.IsUsable() && (!conn.Greeted || facts.First(v.Requests, carries) != nil)
 	}
 	return false
 }
 
-// isAftermath reports whether the current event is a disturbance that follows from an earlier one: the client gives up
-// a call, or a connection that it must close.
+// isAftermath reports whether the current event is a consequence of an earlier disturbance: the client fails a call or
+// closes an unusable connection.
 func isAftermath(v *check.View) bool {
 	if v.Event.Kind == trace.OutcomeReached {
 		return v.Call != nil && (!hasResult(v) || v.Event.Outcome == trace.Declined)
@@ -161,12 +164,12 @@ func isAftermath(v *check.View) bool {
 	return v.Event.Kind == trace.ConnClosed && v.Conn != nil && !v.Conn.IsUsable()
 }
 
-// patience returns the time after which the client may give something up. A client with slack may have started its
-// timer that much before the trace shows what the timer is for.
+// minGiveUpDelay returns the minimum time before the client may time out an operation. It subtracts the slack because
+// the client may start its timer before the operation appears in the trace.
 func patience(v *check.View) trace.Time { return v.Traits.ShortestTimeout - v.Traits.Slack }
 
-// earliestTimeout returns the first moment at which the client may give up call by a timer. Its timers may count from
-// the call, however late its request was written.
+// earliestTimeout returns the earliest moment at which the client may time out call. The client's timers may run from
+// the start of the call, even if the request was written much later.
 func earliestTimeout(v *check.View, call *facts.Call) facts.Moment {
 	limit := patience(v)
 	if call.Stage != facts.Queued {
@@ -178,7 +181,7 @@ func earliestTimeout(v *check.View, call *facts.Call) facts.Moment {
 	return call.Deadline
 }
 
-// mayTimeOut reports whether any timer of the client may have fired with which it gives something up.
+// mayTimeOut reports whether any of the client's timeouts may have expired.
 func mayTimeOut(v *check.View) bool {
 	limit := patience(v)
 	if delay := v.RecentDelay(); delay > 0 && delay >= limit {
@@ -194,7 +197,7 @@ func mayTimeOut(v *check.View) bool {
 		if conn.Down {
 			continue
 		}
-		// A client may count the first leader check as a part of the handshake.
+		// A client may treat the first leader check as part of the handshake.
 		shakesHands := !conn.Greeted || !conn.Admitted && v.IsChecking(conn)
 		if shakesHands && v.MayHavePassed(conn.DialedAt, limit) {
 			return true
@@ -212,14 +215,14 @@ func mayTimeOut(v *check.View) bool {
 	return false
 }
 
-// isBackgroundRelease reports whether req is the release of a grant, and no caller waits for it.
+// isBackgroundRelease reports whether req releases a grant with no caller waiting for the result.
 func isBackgroundRelease(req *facts.Request) bool {
 	return req.Release && req.Abandoned && !req.IsLeaderCheck()
 }
 
-// isReady reports whether the client has no reason to hold back a request for want of a connection. It has as many as
-// it has ever had at once, because it may keep a pool and choose any of them. Each has finished its handshake, and none
-// waits for a leader check.
+// isReady reports whether the client can write a request without waiting for a connection. A pooled client may pick any
+// of its connections, so the pool must be at its peak size, with every handshake complete and no leader check in
+// flight.
 func isReady(v *check.View) bool {
 	busy := func(conn *facts.Conn) bool {
 		return isDoomed(conn) || !conn.Down && (!conn.Greeted || v.IsChecking(conn))

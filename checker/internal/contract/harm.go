@@ -10,11 +10,11 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file keeps a client from doing harm for no reason. It judges only calls that are undisturbed, or have their
-// reply.
+// This file checks that the client does not fail calls, close connections or delay requests without reason. The checks
+// apply only to calls that are undisturbed or already answered.
 
-// checkFailure forbids a call to end without a result (justified-failure). If its reply has come, the client has broken
-// the rule for that reply.
+// checkFailure reports a call that fails without justification (rule justified-failure). If the call's reply had
+// already arrived, the violation is reported under the rule for handling that reply.
 func checkFailure(v *check.View, d *disturbance) {
 	call := v.Call
 	if !d.isUndisturbed(v, call) && !d.hasUnracedReply(v, call) || v.IsShared(call) {
@@ -25,11 +25,11 @@ func checkFailure(v *check.View, d *disturbance) {
 		v.Count(rule.JustifiedFailure)
 	case call.Stage == facts.Answered && !v.IsTimerDue():
 		v.FailAll(facts.MostSpecific(call.ReplyRules), call.ReplyRules|rule.JustifiedFailure.Set(), call.Reply,
-			"that ignores %v, and no cancel, timer, Close or new failure has raced with that", call.Reply)
+			"the client ignored %v, although no cancellation, timer, Close or new failure raced with it", call.Reply)
 	case call.Stage != facts.Queued && reactsToInputOn(v, call.Conn):
-		failOverreaction(v, rule.JustifiedFailure, "give it up")
+		failOverreaction(v, rule.JustifiedFailure, "failing the call")
 	case call.Stage != facts.Queued:
-		v.Fail(rule.JustifiedFailure, facts.MarkOfKind(trace.FrameWritten), "its connection works, and %s",
+		v.Fail(rule.JustifiedFailure, facts.MarkOfKind(trace.FrameWritten), "its connection is up, and %s",
 			nothingWrong(v))
 	case d.hasFoundReady(v, call) && !mayBeFull(v) && !d.mayBackOff(v):
 		v.Fail(rule.JustifiedFailure, call.Called, "%s, but the client is connected and %s, and %s",
@@ -37,21 +37,21 @@ func checkFailure(v *check.View, d *disturbance) {
 	}
 }
 
-// failOverreaction reports a harmful reaction to a harmless input, which violates both the given guarantee and the
-// rules for that input.
+// failOverreaction reports that the client failed a call or closed a connection in response to a harmless input. This
+// violates both the given guarantee and the rules for handling the input.
 func failOverreaction(v *check.View, guarantee rule.Invariant, reaction string) {
 	in := &v.Input
 	v.FailAll(facts.MostSpecific(in.Rules), in.Rules|guarantee.Set(), in.Mark,
-		"%v is no reason to %s, and %s", in.Mark, reaction, nothingWrong(v))
+		"%v does not justify %s, and %s", in.Mark, reaction, nothingWrong(v))
 }
 
-// reactsToInputOn reports whether the client can only be reacting to an input on conn, and not to a timer.
+// reactsToInputOn reports whether the client must be reacting to input on conn rather than to a timer.
 func reactsToInputOn(v *check.View, conn trace.ConnID) bool {
 	return v.Input.Conn == conn && !v.IsTimerDue()
 }
 
-// mayBeFull reports whether the client may have had more calls than its capacity when it got to the unsent one that
-// returns now. A client with slack may still count calls that have just ended, so it must have been idle for that long.
+// mayBeFull reports whether the client may have rejected the current call because it was at capacity. A client with
+// slack may still be counting calls that just finished, so a recent reply also means it may have been full.
 func mayBeFull(v *check.View) bool {
 	load := len(v.Calls)
 	for i := range v.Requests {
@@ -63,41 +63,42 @@ func mayBeFull(v *check.View) bool {
 	return load > v.Traits.Capacity || facts.First(v.Conns, justAnswered) != nil
 }
 
-// subjectText says in a report what call is about. A client may refuse it for what an earlier call with the same lock
-// or grant has left behind.
+// subjectText describes call's lock for a report. The lock is relevant because the client may have rejected the call
+// over state left by an earlier call for the same lock or grant.
 func subjectText(v *check.View, call *facts.Call) string {
 	if call.Repeated {
-		return "it repeats an earlier release of its grant of " + keyText(v, int16(call.Key))
+		return "the call repeats an earlier release of the same grant of " + keyText(v, int16(call.Key))
 	}
-	return "it is for " + keyText(v, int16(call.Key))
+	return "the call is for " + keyText(v, int16(call.Key))
 }
 
-// roomText says in a report that the client has room for a call, besides so many others.
+// capacityText returns report text stating that the client has spare capacity, given the number of slots in use.
 func roomText(v *check.View, others int) string {
-	return fmt.Sprintf("has room (%d of the %d places that it declares are taken)", others, v.Traits.Capacity)
+	return fmt.Sprintf("has spare capacity (%d of %d declared slots in use)", others, v.Traits.Capacity)
 }
 
-// nothingWrong says in a report why a call counts as undisturbed.
+// nothingWrong returns report text explaining why a call counts as undisturbed.
 func nothingWrong(v *check.View) string {
 	return "nothing has failed, been cancelled, or waited for the client's shortest timeout of " +
 		trace.Span(v.Traits.ShortestTimeout)
 }
 
-// checkNeedlessClose forbids closing a connection on which a call waits (justified-close). If the close is the reaction
-// to a harmless input, such as a matching reply, an L or the start of a valid frame, then the client has broken the
-// rule for that input.
+// checkNeedlessClose reports a client that closes a connection while an undisturbed call is waiting on it (rule
+// justified-close). If a harmless input triggered the close, such as a matching reply, a leader notice or a partial
+// frame, the violation is reported under the rule for that input.
 func checkNeedlessClose(v *check.View, d *disturbance) {
 	call := undisturbedCallOn(v, d)
 	switch {
 	case call == nil:
 	case reactsToInputOn(v, v.Conn.ID):
-		failOverreaction(v, rule.JustifiedClose, "close it")
+		failOverreaction(v, rule.JustifiedClose, "closing the connection")
 	default:
 		v.FailFor(call, rule.JustifiedClose, v.Conn.Dial, "the %s needs it, and %s", v.CallText(call), nothingWrong(v))
 	}
 }
 
-// countKept counts a frame that is no reason to close its connection, if the client would be reported for doing so.
+// countKept counts an evaluation for a harmless frame, provided that closing the connection now would be reported as a
+// violation.
 func countKept(v *check.View, d *disturbance) {
 	switch frame := v.Event.Frame; {
 	case d.fresh || undisturbedCallOn(v, d) == nil:
@@ -108,8 +109,7 @@ func countKept(v *check.View, d *disturbance) {
 	}
 }
 
-// undisturbedCallOn returns an undisturbed call that needs the connection of the current event, or nil. A call needs it
-// until the client has read the reply.
+// undisturbedCallOn returns an undisturbed call that is waiting for a reply on the current event's connection, or nil.
 func undisturbedCallOn(v *check.View, d *disturbance) *facts.Call {
 	if v.Conn == nil || d.troubled {
 		return nil
@@ -119,11 +119,11 @@ func undisturbedCallOn(v *check.View, d *disturbance) *facts.Call {
 	})
 }
 
-// delay requires a client that is ready to write the request of a call within its slack (prompt).
+// delay verifies that a ready client writes each call's request within its slack (rule prompt).
 //
-// For up to its longest timeout after a disturbance, a client with a pool may have a place in it that is still backing
-// off, and that the trace has never shown together with the others. A call that is late then is reported only once its
-// request appears although the client has not dialed for it.
+// A pooled client may have more entries than the trace has ever shown connected at the same time, and one of them may
+// keep backing off for up to the longest timeout after a disturbance. During that period, a late call is reported only
+// if the client eventually writes its request without dialing first.
 type delay struct {
 	late trace.OpID // a call that should have been written by now, or 0
 }
@@ -132,12 +132,12 @@ func (k *delay) check(v *check.View, d *disturbance) {
 	if !d.ready || k.late != 0 || len(v.Requests) >= v.Traits.Capacity {
 		return
 	}
-	// A place may only just have become free, for a call that has had to wait for one.
+	// If a reply only just freed a slot, the call may have been waiting for capacity until now.
 	waitsForRoom := func(conn *facts.Conn) bool { return !v.HasReacted(conn.HeardAt) }
 	call := facts.First(v.Calls, func(call *facts.Call) bool {
 		return call.NeedsRequest() && v.HasReacted(call.Start) && d.hasFoundReady(v, call) && !v.IsShared(call)
 	})
-	// The end of a write is an input too, after which a client that batches may linger again.
+	// A batching client may wait again after each write completes, so its slack starts over.
 	justWrote := v.IsWriting() || v.HasSlack() && !v.HasReacted(v.WroteAt)
 	if call == nil || justWrote || facts.First(v.Conns, waitsForRoom) != nil {
 		return
@@ -166,18 +166,18 @@ func (k *delay) observe(v *check.View, d *disturbance) {
 
 func reportDelay(v *check.View, call *facts.Call) {
 	note := v.WhyUnwritten("the client is connected and " + roomText(v, len(v.Requests)) +
-		", and does not write the request")
+		", but did not write the request")
 	omitReaction(v, rule.Prompt, v.EventOf(&call.Called), facts.MarkOfKind(trace.ReplyRead), note)
 }
 
 func (k *delay) encode(e *facts.Encoder) { e.Uints(uint64(k.late)) }
 
-// omitReaction reports that the client has not reacted to cause within its slack; see [check.View.Omit].
+// omitReaction reports that the client did not react to cause within its slack; see [check.View.Omit].
 func omitReaction(v *check.View, i rule.Invariant, cause *trace.Event, related facts.Mark, note string) {
 	v.Omit(i, cause, related, "%s%s", note, slackText(v))
 }
 
-// slackText returns the end of a note about a missing reaction, or "" if the client has no slack.
+// slackText returns a note suffix stating the client's slack, or "" if it has none.
 func slackText(v *check.View) string {
 	if !v.HasSlack() {
 		return ""

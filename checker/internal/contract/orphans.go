@@ -10,39 +10,45 @@ import (
 	"ticketing/model/trace"
 )
 
-// orphans requires the release of a grant that no caller gets (orphan), ahead of any acquire that is called later
-// (lane).
+// orphans verifies that the client releases grants that reach no caller (rule orphan), and does so before writing any
+// acquire called later (rule lane).
 //
-// How long a client takes to connect again is up to it. So the release is owed only once the client shows that it can
-// write, by writing such an acquire before the orphan may have timed out. And it is owed only if the client has surely
-// read the grant, can tell that no caller holds it, and has room for it. A client that declares a lane also has to
-// dial.
+// Clients choose how quickly to reconnect, so a release is required only if all of these conditions hold:
+//
+//   - The client proved it can write, by writing a later acquire before the orphan could have timed out.
+//   - The client definitely read the grant and can tell that no caller holds it.
+//   - The release lane has capacity for the grant.
+//
+// A client that declares a release lane must also dial in order to send the release.
 type orphans struct {
 	owed      []orphan
-	load      int // at least as many as the client has in its lane, including those that are not owed
-	overflows int // how many of them may not have fitted; for each, the client may drop any one orphan
+	load      int // upper bound on the lane's length, including optional releases
+	overflows int // number of possible lane overflows; each allows the client to drop any one orphan
 }
 
-// An orphan is a grant that the client has to release.
+// An orphan is a grant that the client must release.
 type orphan struct {
 	facts.Name
 	delivery  facts.Mark `state:"neutral: its connection is encoded"`
 	arrivedAt facts.Moment
 
-	// Its arrival, or the latest loss of a connection that may have held its release.
+	// dueAt is when the release became due. It starts as the arrival time and is reset whenever a connection that may
+	// have carried the release goes down.
 	dueAt facts.Moment `state:"neutral: its order is encoded"`
 	tried bool         // a release was written
 
-	// Another disturbance has come at about the same time, for which the client may close the connection unread.
+	// raced is true if another disturbance coincided with the grant, so the client may close the connection without
+	// reading it.
 	raced bool `state:"scratch"`
-	// The client was calm when the grant came, so it is not backing off for long, and nothing has happened since.
+	// mustDial is true if the client must dial to send the release. This applies only if the client was stable when the
+	// grant arrived and has not been disturbed since, which rules out a long backoff.
 	owesDial bool
 
-	// A later acquire was written on this connection, at this moment, while no release was under way.
+	// These fields record where and when the client wrote a later acquire ahead of this orphan's release.
 	overtakenOn trace.ConnID
 	overtakenAt facts.Moment `state:"unused: slack"`
-	overtakenIn int64        `state:"report"` // the step of the run
-	missed      bool         // and nothing has kept the client from writing the release since
+	overtakenIn int64        `state:"report"` // simulator step number
+	missed      bool         // the client has since had a chance to write the release
 }
 
 func (k *orphans) observe(v *check.View, d *disturbance) {
@@ -70,7 +76,8 @@ func (k *orphans) observe(v *check.View, d *disturbance) {
 			}
 		}
 	case trace.StepEnded:
-		// A client that is ready has written all that it had, and a reply has come for each, or it would not be calm.
+		// A ready client has written all its queued releases. It is also stable, so they were all answered and no
+		// longer occupy the lane.
 		if k.load > 0 && d.ready && v.HasReacted(d.readyFrom) && !v.IsWriting() {
 			k.load = len(k.owed)
 			k.overflows = min(k.overflows, len(k.owed))
@@ -78,7 +85,7 @@ func (k *orphans) observe(v *check.View, d *disturbance) {
 	}
 }
 
-// fill notes that the client may put so many more grants into its lane.
+// fill records that the client may have added the given number of grants to its release lane.
 func (k *orphans) fill(v *check.View, grants int) {
 	if grants > 0 {
 		room := max(1, v.Traits.Lane)
@@ -98,42 +105,42 @@ func (k *orphans) add(v *check.View, d *disturbance, o *facts.Orphan) {
 	}
 }
 
-// updateOwed ends the duties that the current event lifts.
+// updateOutstanding updates the outstanding releases and drops any that the current event waives.
 func (k *orphans) updateOwed(v *check.View, d *disturbance) {
 	for i := range k.owed {
 		o := &k.owed[i]
 		o.raced = (o.raced || d.fresh) && !v.HasReacted(o.arrivedAt)
-		// Another disturbance may call for a back-off that outlasts the orphan.
+		// A new disturbance may trigger a backoff that lasts until the orphan times out.
 		o.owesDial = o.owesDial && !d.fresh && v.Event.Kind != trace.DialStarted
 	}
 	k.owed = slices.DeleteFunc(k.owed, func(o orphan) bool { return isLetOff(v, d, &o) })
 }
 
-// isLetOff reports whether the current event ends the duty to release o.
+// isWaived reports whether the current event frees the client from having to release o.
 func isLetOff(v *check.View, d *disturbance, o *orphan) bool {
 	e := v.Event
 	switch {
 	case v.Shutdown.Called:
 		return true
 	case e.Kind == trace.ReplyRead && facts.IsResult(e.Frame) && facts.ReleaseOf(e) == o.Name:
-		return true // The release is answered, or the grant has come again and may be in use.
+		return true // Either the release was answered, or the grant arrived again and may be in use.
 	case o.raced && e.Conn == o.delivery.Conn && (v.GoesDown(e) || v.Tears(e)):
 		return true
 	case v.HasSlack() && !v.HasReacted(o.arrivedAt) && e.Frame == wire.OpGranted && e.Token > o.ID:
-		return true // The client may first give a caller that higher token.
+		return true // If the client handles the higher token first, o looks like a lock that may be in use.
 	case v.Traits.Lane == 0 && (o.tried || (d.fresh || o.raced) && v.HasSlack() && !o.missed):
-		return true // It has had its one try, which a client with slack may have lost before the trace shows it.
+		return true // Without a lane, one attempt is enough, and it may fail before it appears in the trace.
 	}
 	return o.overtakenOn == 0 && !o.owesDial && v.MayHavePassed(o.arrivedAt, patience(v))
 }
 
-// observeWrite follows the order in which the client writes acquires and the releases of orphans.
+// observeWrite checks that orphan releases are written before later acquires.
 func (k *orphans) observeWrite(v *check.View) {
 	e := v.Event
 	for i := range k.owed {
 		switch o := &k.owed[i]; {
 		case e.Frame == wire.OpAcquire && v.Call != nil:
-			// A client may pause before it repeats a release after an error reply on a connection which it keeps.
+			// After an error reply that leaves the connection open, the client may pause before retrying the release.
 			pauses := o.tried && v.HasErrorReplies()
 			isDue := v.Precedes(o.dueAt, v.Call.Start) && !v.MayHavePassed(o.arrivedAt, patience(v))
 			if o.overtakenOn == 0 && isDue && !v.IsInFlight(o.Name) && !pauses {
@@ -141,7 +148,7 @@ func (k *orphans) observeWrite(v *check.View) {
 			}
 		case e.Frame != wire.OpRelease || facts.NameOf(e) != o.Name:
 		case o.overtakenOn == e.Conn && v.Call == nil:
-			v.Fail(rule.Lane, o.delivery, "a later acquire was written first, although this release was due since %v",
+			v.Fail(rule.Lane, o.delivery, "a later acquire was written first, but this release had been due since %v",
 				o.delivery)
 		default:
 			if !o.tried {
@@ -155,7 +162,7 @@ func (k *orphans) observeWrite(v *check.View) {
 	}
 }
 
-// check reports the orphans whose release does not come, unless an overflow explains that.
+// check reports orphans that were not released in time, unless a lane overflow could have dropped them.
 func (k *orphans) check(v *check.View) {
 	for i := len(k.owed) - 1; i >= 0; i-- {
 		o := &k.owed[i]
@@ -168,18 +175,18 @@ func (k *orphans) check(v *check.View) {
 			k.overflows--
 		} else {
 			if o.missed {
-				note += ", although it writes a later acquire in step " + trace.NumberText(uint64(o.overtakenIn))
+				note += ", although it wrote a later acquire in step " + trace.NumberText(uint64(o.overtakenIn))
 			}
 			v.OmitAll(broken, rule.Orphan.Set(), v.EventOf(&o.delivery), facts.MarkOfKind(trace.FrameWritten),
-				"no caller gets this grant, and "+note)
+				"no caller received this grant, and "+note)
 		}
 		k.owed = facts.Remove(k.owed, o)
 	}
 }
 
-// updateMissed decides whether the client has missed its chance to release o, when it wrote a later acquire. A client
-// with several connections may have chosen another one for the release, so all of them must have been ready for one
-// slack.
+// updateMissed determines whether the client skipped o's release when it wrote a later acquire. The client may have
+// assigned the release to a different connection, so all connections must stay ready for the full slack period before
+// the release counts as missed.
 func (o *orphan) updateMissed(v *check.View) {
 	switch {
 	case o.overtakenOn == 0 || o.missed:
@@ -190,17 +197,17 @@ func (o *orphan) updateMissed(v *check.View) {
 	}
 }
 
-// omission returns the rule that the client has broken by not releasing o so far, and says how. The note is empty if it
-// has broken none.
+// omission returns the rule the client violated by not yet releasing o, along with an explanation. The note is empty if
+// there is no violation.
 func (o *orphan) omission(v *check.View) (_ rule.Invariant, note string) {
 	switch {
 	case o.missed && v.HasPassed(o.arrivedAt, v.Traits.ShortestTimeout):
 		if o.tried {
-			return rule.Lane, "its release has had no result, and the client does not repeat it"
+			return rule.Lane, "the client did not retry after its release ended without a result"
 		}
-		return rule.Orphan, "the client does not release it"
+		return rule.Orphan, "the client did not release it"
 	case o.owesDial && len(v.Conns) == 0 && v.HasPassed(facts.Later(o.arrivedAt, v.EndedAt), v.Traits.LongestTimeout):
-		return rule.Lane, "the client does not dial to release it"
+		return rule.Lane, "the client did not dial to release it"
 	}
 	return rule.Orphan, ""
 }

@@ -8,20 +8,20 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file requires a client to keep dialing and to get past broken nodes (progress), and to get a free lock once the
-// faults have stopped (recovers). Between two bursts of faults the leader is reachable, although other nodes may be
-// broken for good.
+// This file checks that a client keeps dialing and moves on from broken nodes (rule progress), and that it can acquire
+// a free lock once faults stop (rule recovers). The leader is reachable between fault bursts, but other nodes may be
+// permanently broken.
 
-// mustProgress reports whether the leader is reachable, and the client is not being closed.
+// mustProgress reports whether the leader is reachable and the client is not shutting down.
 func mustProgress(v *check.View) bool { return v.Health.Since != facts.Never && !v.Shutdown.Called }
 
-// isAstray reports whether conn goes to a node that does not lead.
+// isToNonLeader reports whether conn is connected to a configured node other than the leader.
 func isAstray(v *check.View, conn *facts.Conn) bool {
 	return conn.Node != v.Server.Leader() && conn.Node != trace.None
 }
 
-// checkLeavesFrozenNode reports a call that waits for too long at a node that does not lead. It does not judge a broken
-// node that passes the leader check, because no client can tell that from a leader at which the lock is held.
+// checkLeavesFrozenNode reports a call that waits too long on a node other than the leader. Broken nodes that pass the
+// leader check are exempt, because to a client they look like a leader whose lock is held by someone else.
 func checkLeavesFrozenNode(v *check.View) {
 	limit := v.Traits.FrozenLimit()
 	if !mustProgress(v) || !v.HasPassed(v.Health.Since, limit) {
@@ -35,20 +35,22 @@ func checkLeavesFrozenNode(v *check.View) {
 		conn := v.FindConn(req.Conn)
 		if !conn.Down && !conn.Tainted && isAstray(v, conn) && v.Health.Posing&(1<<conn.Node) == 0 {
 			v.Omit(rule.Progress, v.EventOf(&req.Frame), facts.MarkOfKind(trace.LeaderChanged),
-				"the leader is reachable, but the call waits at node %d for %s, three times the client's "+
+				"the leader is reachable, but the call waited at node %d for %s, three times the client's "+
 					"longest timeout. That node would not pass a leader check", conn.Node, trace.Span(limit))
 		}
 	}
 }
 
-// search bounds how often a client tries other nodes than the leader. A try is a connection to such a node. Those that
-// overlap count as one, so that a pool gets as many tries as a single connection. A client may keep away from the
-// leader for a back-off, however often it tries other nodes meanwhile, so the search must have lasted for long, too.
+// search limits how many connection attempts a client may spend on nodes other than the leader. Overlapping attempts
+// count as one, so a pool gets as many rounds as a single connection.
+//
+// A client may try other nodes any number of times while it is backing off from the leader, so a violation is reported
+// only if the search also outlasts the backoff.
 type search struct {
 	tries    int
-	since    facts.Moment // the end of the first try
-	latest   facts.Moment // the end of the latest
-	leftFrom trace.ConnID // the latest connection on which a caller has given up, which is no try
+	since    facts.Moment // when the first attempt ended
+	latest   facts.Moment // when the latest attempt ended
+	leftFrom trace.ConnID // the last connection on which a caller gave up; not counted as an attempt
 }
 
 func (k *search) observe(v *check.View) {
@@ -73,7 +75,7 @@ func (k *search) observe(v *check.View) {
 	}
 }
 
-// checkTry adds conn, which goes down, to the search.
+// checkAttempt counts conn, which is going down, as an attempt and reports a search that has exceeded its limit.
 func (k *search) checkTry(v *check.View, conn *facts.Conn) {
 	if !mustProgress(v) || conn.Node == v.Server.Leader() || k.since.Running < v.Health.Since.Running {
 		*k = search{leftFrom: k.leftFrom}
@@ -81,7 +83,7 @@ func (k *search) checkTry(v *check.View, conn *facts.Conn) {
 	if !mustProgress(v) || !k.isTry(v, conn) {
 		return
 	}
-	if conn.DialedAt.Step < k.latest.Step { // It overlaps with the latest try.
+	if conn.DialedAt.Step < k.latest.Step { // The connection overlaps the previous attempt.
 		return
 	}
 	if k.tries == 0 {
@@ -90,10 +92,10 @@ func (k *search) checkTry(v *check.View, conn *facts.Conn) {
 	k.tries++
 	k.latest = v.Now()
 
-	// Each address may give a wrong hint, and a client may try a node a few times before it moves on.
+	// The limit allows for a wrong hint from every address, and for a few retries per node.
 	if k.tries > 8*len(v.Addrs)+16 && v.HasPassed(k.since, 2*v.Traits.LongestTimeout) {
 		v.Fail(rule.Progress, conn.Dial,
-			"the leader is reachable, but the last %d tries all went to other nodes", k.tries)
+			"the leader is reachable, but the last %d attempts all went to other nodes", k.tries)
 		*k = search{}
 	}
 }
@@ -104,21 +106,21 @@ func (k *search) isTry(v *check.View, conn *facts.Conn) bool {
 	if !isAstray(v, conn) || callerLeft {
 		return false
 	}
-	// A client that is connected to the leader may go on dialing other nodes, as long as it sends no call there.
+	// A client connected to the leader may keep dialing other nodes, as long as it sends them no requests.
 	toLeader := func(other *facts.Conn) bool { return !other.Down && other.Node == v.Server.Leader() }
 	return conn.Used || facts.First(v.Conns, toLeader) == nil
 }
 
-// standstill reports a client that has stopped trying: it refuses an acquire, or lets it wait in vain, although all its
-// back-offs have run out, and does not dial for it either.
+// inactivity detects a client that has stopped trying: it fails an acquire without dialing or writing anything, even
+// though all its backoffs have expired.
 //
-// A back-off may fail calls for up to the longest timeout, and those may open a circuit breaker for as long again. The
-// calls that the client fails after that are no excuse to go on failing them.
+// A backoff may fail calls for up to the longest timeout, and those failures may open a circuit breaker for the same
+// period again. Calls that fail after that point do not extend the allowance.
 type standstill struct {
-	since facts.Moment // the latest attempt of the client, or the latest reason for a back-off
-	call  facts.Mark   // the first acquire that was called twice the longest timeout after that, if there is one
-	op    trace.OpID   // that acquire until it returns, and 0 afterwards
-	ended facts.Moment // when it has returned
+	since facts.Moment // when the client was last active or had a reason to back off
+	call  facts.Mark   // the first acquire called after twice the longest timeout without activity, if any
+	op    trace.OpID   // the acquire's ID while it is open, then 0
+	ended facts.Moment // when the acquire returned
 }
 
 func (k *standstill) observe(v *check.View) {
@@ -136,14 +138,14 @@ func (k *standstill) observe(v *check.View) {
 	}
 }
 
-// endsStandstill reports whether the current event shows that the client is trying, or may make it back off anew.
+// endsInactivity reports whether the current event shows client activity or could start a new backoff.
 func endsStandstill(v *check.View) bool {
 	switch e := v.Event; e.Kind {
 	case trace.DialStarted, trace.ConnClosed, trace.ConnEnded:
 		return true
 	case trace.FrameWritten:
 		return !e.LeaderCheck
-	case trace.ReplyRead: // A heartbeat gets no call through, and may go on in a client that is stuck.
+	case trace.ReplyRead: // Heartbeats do not count, because they can continue while the client is stuck.
 		return e.Frame != wire.OpKeepAlive && (v.Request == nil || !v.Request.IsLeaderCheck())
 	case trace.OutcomeReached:
 		return v.Call != nil && v.MayHavePassed(v.Call.Deadline, 0)
@@ -151,7 +153,7 @@ func endsStandstill(v *check.View) bool {
 	return isDisturbance(v)
 }
 
-// check reports the acquire once the client has had the time to dial for it in the background.
+// check reports the failed acquire once the client has had time to start a background dial.
 func (k *standstill) check(v *check.View) {
 	limit := v.Traits.LongestTimeout
 	if k.call.Kind == trace.Nothing || k.op != 0 || !v.HasPassed(k.ended, limit) {
@@ -159,14 +161,14 @@ func (k *standstill) check(v *check.View) {
 	}
 	if !v.Shutdown.Called && len(v.Requests) == 0 {
 		v.Omit(rule.Progress, v.EventOf(&k.call), facts.MarkOfKind(trace.DialStarted),
-			"the call fails unsent, and the client neither dials nor writes a request for more than %s, three times "+
+			"the call failed unsent, and the client neither dialed nor wrote a request for more than %s, three times "+
 				"its longest timeout", trace.Span(3*limit))
 	}
 	*k = standstill{since: v.Now()}
 }
 
-// checkRecovers requires a call to be granted if it was the client's last chance. After the faults, the workload tries
-// several times to get a free lock, and counts those tries down to 1.
+// checkRecovers requires the client's last recovery attempt to succeed. After faults stop, the workload makes several
+// attempts to acquire a free lock, and Call.Recovery counts them down to 1.
 func checkRecovers(v *check.View) {
 	switch call := v.Call; {
 	case call.Recovery == 0 || call.Tainted || v.Shutdown.Called:
@@ -174,6 +176,6 @@ func checkRecovers(v *check.View) {
 		v.Count(rule.Recovers)
 	case call.Recovery == 1:
 		v.Fail(rule.Recovers, facts.MarkOfKind(trace.FaultsEnded),
-			"the faults have stopped, yet every acquire of this free lock has failed, and this was the last")
+			"the faults have stopped, but every attempt to acquire this free lock failed, including this final one")
 	}
 }

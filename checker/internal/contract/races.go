@@ -8,25 +8,27 @@ import (
 	"ticketing/model/trace"
 )
 
-// racedGrant follows a grant that answers a request, and that the caller does not get, because a cancel, its deadline
-// or a timer of the client has come first or at about the same time (orphan).
+// racedGrant tracks a grant that matches a request but never reaches the caller, because a cancellation, deadline or
+// client timeout preceded it or raced with it (rule orphan).
 //
-// The trace does not tell which of the two the client has seen first. If it still has the request when it reads the
-// grant, it has to release that. If not, the grant is unmatched, and it has to close the connection. Either answer
-// passes, but a client that stays connected and releases nothing has given neither.
+// The trace does not show which event the client saw first, so the checker accepts either reaction:
 //
-// One grant is followed at a time, which is enough to find a client that drops them.
+//   - If the request was still pending, the client must release the grant.
+//   - Otherwise the grant is unmatched, and the client must close the connection.
+//
+// Doing neither is a violation. Tracking one grant at a time is enough to catch a client that leaks them.
 type racedGrant struct {
 	owed     bool
-	name     facts.Name // of its release
+	name     facts.Name // the grant's key and token
 	delivery facts.Mark `state:"neutral: its connection is encoded"`
 	at       facts.Moment
-	missed   bool // the client has been able to write for one slack, and has not answered
+	missed   bool // the client was able to write but did not react within its slack
 
-	freedAt facts.Moment `state:"unused: slack"` // when the release of another orphan last got its reply
+	freedAt facts.Moment `state:"unused: slack"` // when a background release was last answered
 }
 
-// observe has to see an event after the orphans, which know whether the lane may have overflowed.
+// observe processes the current event. It must run after orphans.observe, which determines whether the release lane may
+// have overflowed.
 func (k *racedGrant) observe(v *check.View, lane *orphans) {
 	e := v.Event
 	if k.owed && k.isAnsweredBy(v) {
@@ -46,21 +48,22 @@ func (k *racedGrant) observe(v *check.View, lane *orphans) {
 	}
 }
 
-// mayNotFit reports whether the client may drop the grant because its lane is full. A client that is ready writes what
-// it has in its lane, so a full lane shows in the trace, unless the client pauses after an error reply.
+// mayNotFit reports whether the client may drop the grant because its release lane is full. A ready client writes its
+// queued releases, so the lane can be full only if the trace shows recent background releases or the client may be
+// pausing after an error reply.
 func (k *racedGrant) mayNotFit(v *check.View, lane *orphans) bool {
 	inUse := !v.HasReacted(k.freedAt) || facts.First(v.Requests, isBackgroundRelease) != nil
 	return lane.overflows > 0 && (inUse || v.HasErrorReplies())
 }
 
-// isAnsweredBy reports whether the client releases the grant in the current event, or closes its connection in time.
+// isResolvedBy reports whether the current event releases the grant or closes its connection in time.
 func (k *racedGrant) isAnsweredBy(v *check.View) bool {
 	e := v.Event
 	return e.Kind == trace.FrameWritten && facts.NameOf(e) == k.name ||
 		e.Kind == trace.ConnClosed && e.Conn == k.delivery.Conn && !k.missed
 }
 
-// isCopiedBy reports whether e delivers the token once more, so that the client may take it for that of a lock in use.
+// isCopiedBy reports whether e delivers the same token again, in which case the client may assume the lock is in use.
 func (k *racedGrant) isCopiedBy(e *trace.Event) bool {
 	return e.Kind == trace.ReplyRead && e.Frame == wire.OpGranted && e.Token == k.name.ID && e.Step > k.delivery.Step
 }
@@ -74,9 +77,9 @@ func (k *racedGrant) check(v *check.View) {
 		return
 	}
 
-	// Any connection may be the one that the client has chosen for the release, so all of them have to be ready. And
-	// the orphan must not have timed out while a write was pending or the client was held up. This may run long after
-	// the client has had to act, so the time in which it was free to act does not count.
+	// The client may pick any connection for the release, so all of them must be ready. The release is also waived if
+	// it may have timed out while the client was blocked on a write or held up. Time spent unblocked does not count
+	// toward that timeout, because this check may run long after the release was due.
 	if !k.missed {
 		free := v.Now().Free - k.at.Free
 		k.owed = isReady(v) && !v.MayHavePassed(k.at, patience(v)+free)
@@ -84,7 +87,7 @@ func (k *racedGrant) check(v *check.View) {
 	}
 	if k.missed && v.HasPassed(k.at, v.Traits.ShortestTimeout) {
 		v.Omit(rule.Orphan, v.EventOf(&k.delivery), facts.MarkOfKind(trace.OutcomeReached),
-			"its caller does not get this grant, and the client neither releases it nor closes the connection")
+			"the caller never received this grant, and the client neither released it nor closed the connection")
 		k.owed = false
 	}
 }

@@ -10,14 +10,14 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks which grants the client releases: only those that it has been told of (orphan), and none that one of
-// its callers holds (holder).
+// This file checks that the client releases only grants it actually received (rule orphan), and never a grant that one
+// of its callers holds (rule holder).
 //
-// A grant that has been an orphan is not judged. For example, a forged copy of it arrives unmatched, and the client
-// releases that, as it has to. It cannot know that the real grant is still to come for a caller.
+// Grants that were ever orphans are exempt. For example, if a forged copy of a grant arrives unmatched, the client must
+// release it, and cannot know that the real grant is about to arrive for a caller.
 
-// checkRelease checks a release frame. A key that the workload does not use is the client's own business, unless the
-// frame seems to be meant for a call.
+// checkRelease checks a release frame. Releases of keys outside the workload are ignored, unless the token suggests
+// that the frame was meant for an open call.
 func checkRelease(v *check.View) {
 	if v.Event.Frame != wire.OpRelease {
 		return
@@ -29,17 +29,17 @@ func checkRelease(v *check.View) {
 		failHolder(v, name)
 	case g != facts.Grant{}:
 	case name.Key >= 0 || facts.First(v.Calls, func(call *facts.Call) bool { return hasTokenOf(call, name) }) != nil:
-		failWithClosestCall(v, rule.Orphan, trace.ReplyRead, "no reply has granted this lock with this token")
+		failWithClosestCall(v, rule.Orphan, trace.ReplyRead, "no reply granted this lock with this token")
 	}
 }
 
-// hasTokenOf reports whether call is a release that needs a request with the token of the given one.
+// hasTokenOf reports whether call is a Release that is waiting to be written and has the same token as release.
 func hasTokenOf(call *facts.Call, release facts.Name) bool {
 	return call.Release && call.NeedsRequest() && call.ID == release.ID
 }
 
-// checkGrantNotReleased forbids giving a caller a grant that the client has released by itself. If an earlier caller
-// has released it, then a faulty node has granted the same token twice.
+// checkGrantNotReleased verifies that the client does not return a grant it already released on its own. The client is
+// not at fault if an earlier caller released the grant, because a faulty node must then have issued the token twice.
 func checkGrantNotReleased(v *check.View) {
 	if v.Event.Outcome != trace.Granted {
 		return
@@ -55,36 +55,36 @@ func checkGrantNotReleased(v *check.View) {
 }
 
 func failHolder(v *check.View, grant facts.Name) {
-	v.Fail(rule.Holder, facts.MarkOfKind(trace.LockGranted), "the client releases token %s, which a caller holds",
+	v.Fail(rule.Holder, facts.MarkOfKind(trace.LockGranted), "the client released token %s, which a caller holds",
 		trace.NumberText(grant.ID))
 }
 
-// failWithClosestCall reports a request that belongs to no call. If the request nearly fits an open call, the report
-// also says how the two differ.
+// failWithClosestCall reports a request that belongs to no call. If the request almost matches an open call, the report
+// also describes the difference.
 func failWithClosestCall(v *check.View, i rule.Invariant, related trace.Kind, note string) {
 	f := check.NewFailure(v.Event, i.String(), related, note)
 	if call, difference := closestCall(v); call != nil {
 		f.Call = call.Op
-		f.Notes = append(f.Notes, "it matches no call, and differs from the "+v.CallText(call)+" in its "+difference)
+		f.Notes = append(f.Notes, "it matches no call and differs from the "+v.CallText(call)+" in its "+difference)
 	}
 	v.Report(i, f, 0)
 }
 
-// closestCall returns a call that waits for a request, and from which the request in the current event differs in its
-// op, key or token alone. The text says how. It returns nil if there is no such call.
+// closestCall looks for an unwritten call that differs from the current request only in its op, key or token. It
+// returns the call and a description of the difference, or nil if there is no such call.
 func closestCall(v *check.View) (closest *facts.Call, difference string) {
 	frame := facts.NameOf(v.Event)
 	for i := range v.Calls {
 		switch call := &v.Calls[i]; {
 		case !call.NeedsRequest():
 		case call.Release != frame.Release:
-			if call.Key == frame.Key && closest == nil { // A call with the same op is more likely.
+			if call.Key == frame.Key && closest == nil { // Prefer a call with the same op.
 				closest, difference = call, "op: the frame is "+requestText(frame)
 			}
 		case hasTokenOf(call, frame):
-			return call, fmt.Sprintf("key: the call has %s, and the frame %s", keyText(v, int16(call.Key)), lockText(v))
+			return call, fmt.Sprintf("key: %s in the call, %s in the frame", keyText(v, int16(call.Key)), lockText(v))
 		case call.Release && call.Key == frame.Key:
-			closest, difference = call, fmt.Sprintf("token: the call has %d, and the frame %d", call.ID, frame.ID)
+			closest, difference = call, fmt.Sprintf("token: %d in the call, %d in the frame", call.ID, frame.ID)
 		}
 	}
 	return closest, difference

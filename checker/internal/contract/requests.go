@@ -12,14 +12,14 @@ import (
 	"ticketing/model/wire03"
 )
 
-// This file checks what the client writes: only valid frames (fatal), only acquires that are wanted (cancel, closes),
-// and with the lock, the wait and the lease that their callers have asked for (terms).
+// This file checks the frames the client writes. Every frame must be valid (rule fatal). An acquire must still be
+// wanted (rules cancel and closes) and must carry the key, wait and lease its caller requested (rule terms).
 
-// checkWellFormed forbids a malformed frame and a wrong digest.
+// checkWellFormed reports malformed frames and incorrect digests.
 func checkWellFormed(v *check.View) {
 	e := v.Event
-	// A client that overlooks a malformed challenge answers it with a wrong digest. That one mistake is reported when
-	// the client does not close the connection.
+	// A client that fails to notice a malformed challenge answers it with an incorrect digest. Ignore that digest,
+	// because checkFatalFrames already reports the same mistake.
 	if e.Frame != wire.OpNone || v.Conn == nil || v.Conn.SawFatal() || v.Conn.Tainted {
 		return
 	}
@@ -28,7 +28,7 @@ func checkWellFormed(v *check.View) {
 	case e.WrongDigest && !v.Conn.Challenged:
 		v.FailAll(rule.Fatal, rule.Handshake.Set(), opened, "the connection has not delivered its challenge yet")
 	case e.WrongDigest:
-		note := fmt.Sprintf("that is not the digest for the challenge of this connection and a secret of %d bytes",
+		note := fmt.Sprintf("the digest is incorrect for this connection's challenge and a secret of %d bytes",
 			v.SecretSize)
 		if earlier := v.LastAdmitted(); earlier != 0 {
 			note += "; the node did accept the client's digest on " + facts.ConnText(earlier)
@@ -37,13 +37,13 @@ func checkWellFormed(v *check.View) {
 		}
 		v.FailAll(rule.Fatal, rule.Handshake.Set(), opened, "%s", note)
 	case e.Offset > 0 && v.HasTextFrames(): // The digest is at offset 0, and only requests follow it.
-		v.Fail(rule.Fatal, opened, "that is no valid request: %s", requestFlaw(e.Word))
+		v.Fail(rule.Fatal, opened, "the request is invalid: %s", requestFlaw(e.Word))
 	default:
-		v.Fail(rule.Fatal, opened, "a client writes the digest of the challenge, then only valid requests")
+		v.Fail(rule.Fatal, opened, "a client must write the challenge's digest, followed only by valid requests")
 	}
 }
 
-// requestFlaw says why the bytes at the start of data are no request of wire 0.3.
+// requestFlaw explains why data does not start with a valid wire 0.3 request.
 func requestFlaw(data []byte) string {
 	switch _, err := wire03.ParseRequest(data, new(wire.Message)); err {
 	case wire.ErrOp:
@@ -51,12 +51,13 @@ func requestFlaw(data []byte) string {
 	case wire.ErrLease:
 		return "its lease is 0"
 	case wire.ErrKey:
-		return "what follows its header is not a key of 1 to 128 bytes of UTF-8 without a space or CR"
+		return "its key is not 1 to 128 bytes of UTF-8 without a space or CR"
 	}
-	return "it has no line feed within the size of a frame"
+	return "it has no line feed within the maximum frame size"
 }
 
-// checkAcquireWanted forbids the frame of an acquire that the client has had to refuse from the start.
+// checkAcquireWanted reports an acquire that was written even though the client should have rejected the call
+// immediately.
 func checkAcquireWanted(v *check.View) {
 	call := v.Call
 	if v.Event.Frame != wire.OpAcquire || call == nil || call.Tainted {
@@ -66,11 +67,11 @@ func checkAcquireWanted(v *check.View) {
 		v.Fail(rule.Cancel, call.Called, "its context was done before the call, so it must not be sent")
 	}
 	if isAfterClose(v, call) {
-		v.Fail(rule.Closes, v.Shutdown.Call, "the %s was called after Close, and has to be refused", v.CallText(call))
+		v.Fail(rule.Closes, v.Shutdown.Call, "the %s was called after Close and must be rejected", v.CallText(call))
 	}
 }
 
-// checkTerms compares an acquire frame with what its caller has asked for.
+// checkTerms compares an acquire frame with its caller's arguments.
 func checkTerms(v *check.View) {
 	if v.Event.Frame == wire.OpAcquire && v.Call != nil {
 		v.Count(rule.Terms)
@@ -78,20 +79,21 @@ func checkTerms(v *check.View) {
 	}
 }
 
-// compareTerms reports the first difference between the acquire frame in the current event and call, if there is one.
+// compareTerms compares the current acquire frame with call. If they differ, it reports the first difference as a
+// violation and returns false.
 func compareTerms(v *check.View, call *facts.Call) (same bool) {
 	switch e := v.Event; {
 	case int32(e.Key) != call.Key:
-		v.Fail(rule.Terms, call.Called, "the caller asked for %s, and the frame names %s",
+		v.Fail(rule.Terms, call.Called, "the caller asked for %s, but the frame names %s",
 			keyText(v, int16(call.Key)), lockText(v))
 	case !acceptsLease(call, e.Lease):
 		v.FailAll(rule.Terms, rule.Seconds.Set(), call.Called,
-			"the caller asked for a lease of %s, and the frame says %d ms", trace.Span(call.Lease), e.Lease)
+			"the caller asked for a lease of %s, but the frame says %d ms", trace.Span(call.Lease), e.Lease)
 	case e.Wait == 0 && !v.HasTryLock():
-		v.Fail(rule.Terms, call.Called, "the caller asked for a wait of %s, and the frame says 0, which waits forever",
+		v.Fail(rule.Terms, call.Called, "the caller asked for a wait of %s, but the frame says 0, which waits forever",
 			trace.Span(call.Wait))
 	case !acceptsWait(v, call, facts.Millis(e.Wait)):
-		v.Fail(rule.Terms, call.Called, "the caller asked for a wait of %s, %s ago, and the frame says %d ms",
+		v.Fail(rule.Terms, call.Called, "the caller asked for a wait of %s, %s ago, but the frame says %d ms",
 			trace.Span(call.Wait), trace.Span(v.Highest-call.Start.Reading), e.Wait)
 	default:
 		return true
@@ -99,66 +101,68 @@ func compareTerms(v *check.View, call *facts.Call) (same bool) {
 	return false
 }
 
-// acceptsLease reports whether a lease of ms milliseconds is the one that call has asked for. It may be rounded up as
-// far as to whole seconds.
+// acceptsLease reports whether ms milliseconds matches call's requested lease, allowing for rounding up to a whole
+// second.
 func acceptsLease(call *facts.Call, ms uint32) bool {
 	return call.Lease <= facts.Millis(ms) && facts.Millis(ms) <= facts.CeilSeconds(call.Lease)
 }
 
-// acceptsWait reports whether a frame for call may have the given wait. It may be shortened by the time that the call
-// has spent, and so that the reply can come before the caller's deadline. The wire counts whole seconds, and a second
-// more or less does no harm, so any way of rounding will do.
+// acceptsWait reports whether wait is a valid value for call's request. The client may deduct the time already elapsed,
+// and may shorten the wait so that the reply arrives before the caller's deadline. The wire format uses whole seconds,
+// so a one-second tolerance allows for any rounding mode.
 func acceptsWait(v *check.View, call *facts.Call, wait trace.Time) bool {
 	if call.Wait == 0 && v.HasTryLock() {
 		return wait == 0
 	}
 	left := call.Start.Reading + call.Wait - v.Highest
 	untilDeadline := call.Deadline.Reading - v.Highest
-	untilDeadline -= v.Traits.LongestTimeout + untilDeadline/100 // for the reply, and the server's drift
+	untilDeadline -= v.Traits.LongestTimeout + untilDeadline/100 // Allow for reply latency and server clock drift.
 	return min(left, untilDeadline)-trace.Second <= wait && wait <= facts.CeilSeconds(call.Wait)+trace.Second
 }
 
-// checkGrantTerms checks what a grant reports: the lease that its caller has asked for, and for how long it is valid,
-// if the client says that at all. The lease may have begun as soon as the request was written.
+// checkGrantTerms verifies that a returned grant reports the requested lease. If the client also reports how long the
+// grant is valid, it must assume that the lease began as soon as the request was written.
 func checkGrantTerms(v *check.View) {
 	e, call := v.Event, v.Call
 	if e.Outcome != trace.Granted {
 		return
 	}
 	if !acceptsLease(call, e.Lease) {
-		v.Fail(rule.Terms, call.Called, "the caller asked for a lease of %s, and its grant says %d ms",
+		v.Fail(rule.Terms, call.Called, "the caller asked for a lease of %s, but its grant says %d ms",
 			trace.Span(call.Lease), e.Lease)
 	}
-	// While a clock catches up after it was set back, the trace does not show how long the client was held up.
+	// Skip the validity check while the clock is catching up after a backward jump, because the trace does not show how
+	// long the client was held up.
 	if e.Deadline == 0 || call.Conn == 0 || call.Tainted || v.Reading < v.Highest {
 		return
 	}
 
-	// The client may have been held up between working out the validity and returning.
+	// The client may have been held up between computing the validity period and returning it.
 	owner, _ := v.OwnerOf(call.ID)
 	if excess := v.Reading + e.Deadline - owner.LeaseEnds; excess > facts.Resolution+v.RecentDelay() {
 		v.Fail(rule.Terms, facts.MarkOfKind(trace.FrameWritten),
-			"that is %s too long: the lease may have begun as soon as the request was written", trace.Span(excess))
+			"the validity is %s too long: the lease may have begun when the request was written", trace.Span(excess))
 	}
 }
 
-// failUnknownAcquire reports an acquire frame that belongs to no call. For most clients, the simulator finds the call
-// of a frame by its key and its lease, so one of those is probably wrong. The report compares the frame with the call
-// that the client has most likely meant.
+// failUnknownAcquire reports an acquire frame that belongs to no call. For most clients, the simulator matches frames
+// to calls by key and lease, so one of the two is probably wrong. The report compares the frame with the call it was
+// most likely meant for.
 func failUnknownAcquire(v *check.View) {
 	call := likelyCall(v)
 	switch {
 	case call == nil:
 		failWithClosestCall(v, rule.Terms, trace.AcquireCalled, "no caller is waiting to send an acquire")
 	case compareTerms(v, call):
-		// So this is a client that tells the simulator which call has which owner, and it has written another owner.
-		v.Fail(rule.Terms, call.Called, "it differs from the %s in its owner: the client has given %s to no open call",
+		// The key, lease and wait all match, so the frame's owner must differ from the one the client declared to the
+		// simulator for this call.
+		v.Fail(rule.Terms, call.Called, "it differs from the %s in its owner: no open call was assigned %s",
 			v.CallText(call), v.Event.OwnerText())
 	}
 }
 
-// likelyCall returns the unsent acquire that the frame in the current event resembles most, or nil if there is none. Of
-// equally likely calls, it returns the oldest.
+// likelyCall returns the unsent acquire that most resembles the current frame, or nil if there is none. Ties go to the
+// oldest call.
 func likelyCall(v *check.View) (likely *facts.Call) {
 	best := -1
 	for i := range v.Calls {
@@ -173,9 +177,9 @@ func likelyCall(v *check.View) (likely *facts.Call) {
 	return likely
 }
 
-// resemblance says how much the acquire frame in the current event looks like the request of call. The same key counts
-// most, and then the same lease. After that comes the number of bytes that the keys share, since a client that mangles
-// a key usually leaves some of it.
+// resemblance scores how closely the current acquire frame matches call. An equal key ranks highest, followed by an
+// equal lease. The number of bytes the keys share breaks ties, since a client that mangles a key usually leaves part of
+// it intact.
 func resemblance(v *check.View, call *facts.Call) (n int) {
 	const leaseWeight = wire03.MaxKey + 1 // more than any number of shared bytes
 	e := v.Event
@@ -201,7 +205,7 @@ func resemblance(v *check.View, call *facts.Call) (n int) {
 	return n
 }
 
-// lockText names the lock of the frame in the current event, which the workload may not know.
+// lockText names the lock in the current frame, even if it is not one of the workload's keys.
 func lockText(v *check.View) string {
 	if v.Event.Key == trace.None {
 		return "the unknown key " + trace.Quote(v.Event.Word)
@@ -209,7 +213,8 @@ func lockText(v *check.View) string {
 	return keyText(v, v.Event.Key)
 }
 
-// keyText names a lock of the workload as traces do. If the caller spells it differently, it adds that spelling.
+// keyText returns a workload lock's name as it appears in traces, followed by the caller's key string if the two
+// differ.
 func keyText(v *check.View, key int16) string {
 	name := trace.KeyText(key)
 	if int(key) < len(v.KeyNames) && v.KeyNames[key] != name {

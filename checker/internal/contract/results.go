@@ -10,13 +10,13 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks what a call returns against its reply (match, no-fifo, register-first, values, busy), and against
-// what the server has committed (committed).
+// This file checks each call's result against its reply (rules match, no-fifo, register-first, values and busy) and
+// against the server's committed state (rule committed).
 
-// hasResult reports whether the call that returns in the current event claims to pass on a reply.
+// hasResult reports whether the returning call's outcome claims to come from a server reply.
 func hasResult(v *check.View) bool {
 	switch outcome := v.Event.Outcome; outcome {
-	case trace.Expired: // It does not say whether the server or the client's own timer has ended the wait.
+	case trace.Expired: // Expired can mean either a server timeout or a client timeout.
 		return v.Call.Reply.Frame == wire.OpTimedOut || v.MayTakeUnmatched(v.Event) ||
 			v.Call.Sent && v.MayHaveUnparsedReply(v.Call)
 	case trace.NotSent, trace.Refused:
@@ -26,7 +26,7 @@ func hasResult(v *check.View) bool {
 	}
 }
 
-// checkResult requires that a result is that of the reply to the call's own request.
+// checkResult verifies that a call's result matches the reply to its own request.
 func checkResult(v *check.View, d *disturbance) {
 	e, call := v.Event, v.Call
 	switch {
@@ -38,7 +38,8 @@ func checkResult(v *check.View, d *disturbance) {
 	}
 }
 
-// guaranteesOfResult returns the guarantees that the returning call violates, given that its result is not its reply's.
+// guaranteesOfResult returns the guarantees that the current call violates by returning a result that does not match
+// its reply.
 func guaranteesOfResult(v *check.View, d *disturbance) (rules rule.Set) {
 	call := v.Call
 	if d.isUndisturbed(v, call) || d.hasUnracedReply(v, call) {
@@ -50,7 +51,7 @@ func guaranteesOfResult(v *check.View, d *disturbance) (rules rule.Set) {
 	return rules
 }
 
-// mayReuseResult reports whether the call that returns may have its result from another release of the same grant.
+// mayReuseResult reports whether the current call's result may come from another release of the same grant.
 func mayReuseResult(v *check.View) bool {
 	if !v.Call.Repeated && !v.IsShared(v.Call) {
 		return false
@@ -59,15 +60,16 @@ func mayReuseResult(v *check.View) bool {
 	return v.Event.Outcome == trace.Released && g.Released || v.Event.Outcome == trace.NotFound && g.NotFound
 }
 
-// countReply counts the invariants that a call keeps by returning its reply. A client that breaks one of the
-// specific rules gives up the call or its connection, which shows only if nothing excuses that.
+// countReply counts the invariants that a call satisfies by returning its reply. Rules other than match and no-fifo
+// count only if the client had no reason to abandon the call, because otherwise a violation would look like a
+// legitimate failure.
 func countReply(v *check.View, d *disturbance) {
 	rules := v.Call.ReplyRules
 	if !d.isUndisturbed(v, v.Call) && !d.hasUnracedReply(v, v.Call) {
 		rules &= rule.Match.Set() | rule.NoFIFO.Set()
 	}
-	// A process with a single thread leaves the reply in its socket until its send has returned, and so finds the
-	// waiter even if it registers that too late.
+	// A single-threaded process does not read the reply until its send returns, so it would find the waiter even if it
+	// registered it too late. Such a run does not exercise register-first.
 	if v.Traits.Sockets && !v.Call.ReadEarly {
 		rules &^= rule.RegisterFirst.Set()
 	}
@@ -76,8 +78,8 @@ func countReply(v *check.View, d *disturbance) {
 	}
 }
 
-// failMismatch reports that a call returns a result which no reply to it has had. The failure is named after the rule
-// that best explains where the result came from. others contains further rules that the result violates.
+// failMismatch reports that a call returned a result it never received in a reply. The failure is reported under the
+// rule that best explains where the result came from. others lists additional rules the result violates.
 func failMismatch(v *check.View, others rule.Set) {
 	call, in := v.Call, &v.Input
 	conn := v.FindConn(call.Conn)
@@ -94,13 +96,13 @@ func failMismatch(v *check.View, others rule.Set) {
 	switch {
 	case call.Stage == facts.Answered:
 		v.FailAll(facts.MostSpecific(call.ReplyRules), others|call.ReplyRules, call.Reply,
-			"that contradicts %v", call.Reply)
-	case v.MayHaveUnparsedReply(call): // The result may well be the right one, so match is not proven broken.
+			"this result contradicts %v", call.Reply)
+	case v.MayHaveUnparsedReply(call): // The result may be correct, so do not report rule match.
 		v.FailAll(rule.Fatal, doubtRules(call), conn.BadFrame,
-			"nothing counts as a reply from %v on%s", conn.BadFrame, elsewhere)
+			"no reply is valid from %v onward%s", conn.BadFrame, elsewhere)
 	case conn != nil && !conn.Down && conn.SawFatal() && conn.FatalRule != rule.Unmatched:
-		// An unmatched reply is left to the cases below, since the client may have taken that very reply for its own.
-		v.FailAll(conn.FatalRule, others, conn.Fatal, "nothing counts as a reply from %v on%s", conn.Fatal, elsewhere)
+		// Unmatched replies are handled below, because the client may have mistaken one for this call's reply.
+		v.FailAll(conn.FatalRule, others, conn.Fatal, "no reply is valid from %v onward%s", conn.Fatal, elsewhere)
 	case in.Answered && call.Conn == in.Conn:
 		v.FailAll(rule.NoFIFO, others, in.Mark, "%v answers another request", in.Mark)
 	case call.Lost:
@@ -109,24 +111,24 @@ func failMismatch(v *check.View, others rule.Set) {
 			broken = rule.CloseProvesNothing
 		}
 		v.FailAll(broken, others, facts.MarkOfKind(trace.FrameSent),
-			"its connection ended without a reply to it%s", elsewhere)
+			"its connection ended before a reply arrived%s", elsewhere)
 	case mayMistakeFrame(v):
 		v.FailAll(facts.MostSpecific(in.Rules), others, in.Mark,
 			"%v does not answer its request%s", in.Mark, cmp.Or(elsewhere, differenceText(v)))
 	default:
-		v.FailAll(rule.Match, others, facts.MarkOfKind(trace.FrameWritten), "no reply to it has arrived")
+		v.FailAll(rule.Match, others, facts.MarkOfKind(trace.FrameWritten), "the call has not received a reply")
 	}
 }
 
-// mayMistakeFrame reports whether the frame that was just read is the best explanation for the outcome in the current
-// event. A redirect or an error is not if the call's wait is over anyway.
+// mayMistakeFrame reports whether the frame just read is the most likely cause of the current outcome. A redirect or
+// error is not considered the cause if the call's wait may have expired anyway.
 func mayMistakeFrame(v *check.View) bool {
 	waitIsOver := !v.Call.Release && v.MayHavePassed(v.Call.Start, v.Call.Wait)
 	return v.Input.Kind == trace.ReplyRead && (facts.IsResult(v.Input.Frame) || !waitIsOver)
 }
 
-// differenceText returns the end of a note that says how the reply that has just been read differs from the request of
-// the call that returns. It returns "" if that frame is no reply with a result.
+// differenceText returns a note suffix describing how the reply just read differs from the current call's request. It
+// returns "" if the frame does not carry a result.
 func differenceText(v *check.View) string {
 	call, reply := v.Call, v.EventOf(&v.Input.Mark)
 	switch name := facts.NameOf(reply); {
@@ -145,18 +147,18 @@ func differenceText(v *check.View) string {
 	return ""
 }
 
-// otherConnText returns the end of a note about a reply on the given connection, if the request of call was written on
-// another one. Otherwise, or if call is nil, it returns "".
+// otherConnText returns a note suffix pointing out that call's request and the reply used different connections. It
+// returns "" if they did not, or if call is nil.
 func otherConnText(call *facts.Call, reply trace.ConnID) string {
 	if call == nil || call.Conn == 0 || call.Conn == reply {
 		return ""
 	}
-	return "; the request was written on " + facts.ConnText(call.Conn) + ", and the reply has come on " +
+	return "; the request was written on " + facts.ConnText(call.Conn) + ", but the reply arrived on " +
 		facts.ConnText(reply)
 }
 
-// checkCommitted compares what an outcome says about the lock with what the server has committed. A client that has
-// believed a forged reply cannot know better.
+// checkCommitted compares a call's outcome with the server's committed state. It skips calls that may have received a
+// forged reply, since the client cannot detect forgeries.
 func checkCommitted(v *check.View, d *disturbance) {
 	e, call := v.Event, v.Call
 	claimsNothing := e.Outcome.InDoubt() || e.Outcome == trace.Declined || call.Release && e.Outcome == trace.NotSent
@@ -170,20 +172,20 @@ func checkCommitted(v *check.View, d *disturbance) {
 	}
 
 	var owner facts.Owner
-	if call.Conn != 0 { // An acquire that was never written has no owner, and so no grant.
+	if call.Conn != 0 { // An acquire that was never written has no owner and cannot have been granted.
 		owner, _ = v.OwnerOf(call.ID)
 	}
 	switch granted := e.Outcome == trace.Granted; {
 	case granted && owner.Token == 0:
-		v.Fail(rule.Committed, call.Called, "the server has granted it nothing")
+		v.Fail(rule.Committed, call.Called, "the server never granted this acquire")
 	case granted && owner.Token != e.Token, !granted && owner.Token != 0:
-		v.Fail(rule.Committed, facts.MarkOfKind(trace.LockGranted), "the server has granted it token %s",
+		v.Fail(rule.Committed, facts.MarkOfKind(trace.LockGranted), "the server granted it token %s",
 			trace.NumberText(owner.Token))
 	}
 }
 
-// checkReleaseCommitted checks the result of a release, and the client's explanation of why it has found no grant. That
-// matters, because a caller who is told that its lease ran out has to doubt its work under the lock.
+// checkReleaseCommitted checks a release's result, including the reason the client gives for NotFound. The reason
+// matters because a caller whose lease expired can no longer trust the work it did under the lock.
 func checkReleaseCommitted(v *check.View, d *disturbance) {
 	call := v.Call
 	switch g, cause := v.GrantOf(call.Name), v.Event.Cause; {
@@ -192,9 +194,9 @@ func checkReleaseCommitted(v *check.View, d *disturbance) {
 			trace.NumberText(call.ID))
 	case call.Tainted:
 	case cause == trace.CauseExpired && g.Freed && g.Sends > 1:
-		// With a single release, the client cannot know better even if another has freed the lock.
+		// A client that sent only one release is exempt, because it cannot know that someone else freed the lock.
 		v.Fail(rule.Committed, facts.MarkOfKind(trace.LockFreed),
-			"the lease did not expire: an earlier release of this client has freed the lock")
+			"the lease did not expire: an earlier release from this client freed the lock")
 	case cause == trace.CauseResent && d.isUndisturbed(v, call) && !call.Repeated && !g.Orphaned && g.Sends == 1:
 		v.Fail(rule.Committed, call.Called, "no earlier release can have freed the lock: this one was sent once")
 	}

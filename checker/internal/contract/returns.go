@@ -10,10 +10,11 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file says when a call has to return: at once after its reply, its cancel or the end of its connection, by its
-// caller's deadline, and in any case within a bound (returns). Which outcome it may have is checked elsewhere.
+// This file checks that calls return on time (rule returns). A call must return immediately after a reply, cancellation
+// or lost connection settles it, and never later than its deadline or an overall time limit. Outcomes are checked
+// elsewhere.
 
-// checkReturnsOnce requires the call that returns to be open.
+// checkReturnsOnce verifies that the returning call was started and has not already returned.
 func checkReturnsOnce(v *check.View) {
 	e := v.Event
 	switch isClose := e.Op == trace.CloseOp && v.Shutdown.Called && !v.Shutdown.Returned; {
@@ -23,11 +24,11 @@ func checkReturnsOnce(v *check.View) {
 		v.Count(rule.Closes)
 	case v.Call == nil:
 		v.Fail(rule.Returns, facts.MarkOfKind(trace.OutcomeReached),
-			"that call has returned already, or was never made")
+			"the call already returned or was never made")
 	}
 }
 
-// countReturn counts the invariants that a call keeps by returning.
+// countReturn counts the invariants that a call satisfies by returning.
 func countReturn(v *check.View) {
 	call := v.Call
 	if call.Tainted {
@@ -41,14 +42,14 @@ func countReturn(v *check.View) {
 	case !call.Lost || call.Stage == facts.Answered:
 	case call.Release:
 		v.Count(rule.CloseProvesNothing)
-	default: // This is when a client would be tempted to send the acquire again.
+	default: // The acquire lost its connection, which is when a buggy client would resend it.
 		v.Count(rule.EndsSent)
 		v.Count(rule.NoResend)
 	}
 }
 
-// checkCallsReact reports each call that does not return although an input has settled it. During Close, the client
-// need not read on, and checkShutDown takes over.
+// checkCallsReact reports calls that remain open after a reply, cancellation or lost connection should have ended them.
+// Once Close is called, the client may stop reading, so checkShutDown applies instead.
 func checkCallsReact(v *check.View) {
 	if v.Shutdown.Called {
 		return
@@ -64,60 +65,60 @@ func checkCallsReact(v *check.View) {
 
 func checkCallReacts(v *check.View, call *facts.Call) {
 	omit := func(i rule.Invariant, cause *trace.Event) {
-		note := "the " + v.CallText(call) + " must return now, and does not" + slackText(v)
+		note := "the " + v.CallText(call) + " should have returned immediately" + slackText(v)
 		v.OmitAll(i, doubtRules(call), cause, call.Called, note)
 	}
 	switch conn := v.FindConn(call.Conn); {
 	case call.Stage == facts.Answered && !call.Lost && !call.AfterFatal && conn.IsUsable():
-		// A shared release may be waiting for the reply to a request of its own.
+		// If several releases share the grant, this reply may belong to one of the others.
 		if !v.IsShared(call) {
 			failUnusedReply(v, call)
 		}
-	case call.Release: // It may be sent again, and may go on after a cancel.
+	case call.Release: // A release may be resent, and may continue after cancellation.
 	case call.Lost && conn == nil:
 		if v.HasReacted(v.EndedAt) {
 			omit(rule.EndsSent, v.EventOf(&call.Ended))
 		}
-	case call.Cancelled && (conn == nil || !conn.Writing): // Only the end of its write tells whether it was sent.
+	case call.Cancelled && (conn == nil || !conn.Writing): // A call may wait for a pending write's result.
 		if v.HasReacted(call.CancelledAt) {
 			omit(rule.Cancel, v.EventOf(&call.Cancel))
 		}
 	}
 }
 
-// failUnusedReply reports that call does not return although it has its reply. The trace does not show why, so the note
-// has all that was special about the reply.
+// failUnusedReply reports that call did not return after its reply arrived. The trace does not show why, so the note
+// lists everything unusual about the reply.
 //
-// A rule such as no-fifo gets the blame only if the reply was the first frame of its read. Otherwise the client may
-// just as well have stopped reading before it, and to shrink a violation of no-fifo would keep a reordering that has
-// nothing to do with the bug.
+// A specific rule such as no-fifo is blamed only if the reply was the first frame in its read. Otherwise the client may
+// simply have stopped parsing early, and blaming no-fifo would make the shrinker preserve a reordering that is
+// unrelated to the bug.
 func failUnusedReply(v *check.View, call *facts.Call) {
 	broken := facts.MostSpecific(call.ReplyRules)
 	var special []string
 	if call.ReplyPlace > 1 {
 		broken = rule.Match
-		special = append(special, fmt.Sprintf("is frame %d of the bytes that arrived together", call.ReplyPlace))
+		special = append(special, fmt.Sprintf("was frame %d of a batch that arrived together", call.ReplyPlace))
 	}
 	if call.ReplyRules.Has(rule.Busy) {
-		broken = rule.Busy // A client that is about to retry looks the same, however the reply arrived.
+		broken = rule.Busy // The client may be waiting to retry, regardless of the reply's position.
 	}
 	if call.ReplyRules.Has(rule.NoFIFO) {
-		special = append(special, "has overtaken the reply to an earlier request")
+		special = append(special, "overtook the reply to an earlier request")
 	}
 	if call.ReplyRules.Has(rule.RegisterFirst) {
-		special = append(special, "has come before the write of its request ended")
+		special = append(special, "arrived before its request's write completed")
 	}
 
-	note := "the " + v.CallText(call) + " must return now, and does not"
+	note := "the " + v.CallText(call) + " should have returned immediately"
 	if special != nil {
 		note += "; the reply " + strings.Join(special, ", and ")
 	}
 	v.OmitAll(broken, call.ReplyRules, v.EventOf(&call.Reply), call.Called, note+slackText(v))
 }
 
-// checkCallsEnd reports each call that has outlasted its caller's deadline, or any time that the client's timers could
-// explain. It may spend its wait on finding a connection and then again at the server, and each of the stages around
-// that may take a timeout: the search, the dial, the write and the reply.
+// checkCallsEnd reports calls that outlast their deadline or the longest time the client's timers could justify. A call
+// may use its full wait twice, once to find a connection and once at the server. It may also spend one timeout on each
+// of four stages: the leader search, the dial, the write and the reply.
 func checkCallsEnd(v *check.View) {
 	for i := range v.Calls {
 		call := &v.Calls[i]
@@ -126,18 +127,18 @@ func checkCallsEnd(v *check.View) {
 		case call.Tainted:
 		case v.HasPassed(call.Deadline, 0) && !mayWaitForTransport(v, call) && (!v.HasSlack() || !v.IsWriting()):
 			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called,
-				"the call does not return by its caller's deadline")
+				"the call did not return by its caller's deadline")
 		case v.Event.Kind == trace.RunEnded:
 			v.FailFor(call, rule.Returns, call.Called, "the %s never returns", v.CallText(call))
 		case v.HasPassed(call.Start, limit) && !mayWaitForTransport(v, call):
-			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called, "the call does not return within %s, which is "+
-				"twice its wait and four times the client's longest timeout", trace.Span(limit))
+			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called, "the call did not return within %s, which is "+
+				"twice its wait plus 2 s plus four times the client's longest timeout", trace.Span(limit))
 		}
 	}
 }
 
-// mayWaitForTransport reports whether call may be held up by a write that the client has given up, by closing its
-// connection. Only the end of that write tells whether the request was sent, and the transport takes its time.
+// mayWaitForTransport reports whether call may be waiting for a pending write on a connection the client already
+// closed. The client cannot know whether the request was sent until the write returns, which can take a while.
 func mayWaitForTransport(v *check.View, call *facts.Call) bool {
 	closing := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.Down && conn.Writing })
 	return closing != nil || v.HasSlack() && !v.HasReacted(facts.Later(v.WroteAt, call.ChangedAt))

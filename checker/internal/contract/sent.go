@@ -8,10 +8,10 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file has the rules that depend on whether a request was sent: not-sent, no-resend, and the outcomes that
-// ends-sent and cancel require.
+// This file checks the rules that depend on whether a request was sent: not-sent, no-resend, and the outcomes required
+// by ends-sent and cancel.
 
-// checkClaimAboutSending verifies what a call that ends without a result says about its request, and about its cause.
+// checkClaimAboutSending verifies that a failed call accurately reports why it failed and whether its request was sent.
 func checkClaimAboutSending(v *check.View) {
 	e, call := v.Event, v.Call
 	if call.Tainted || hasResult(v) {
@@ -19,9 +19,9 @@ func checkClaimAboutSending(v *check.View) {
 	}
 	switch {
 	case !call.Cancelled && (e.Outcome == trace.Cancelled || e.Cause == trace.CauseCancelled):
-		v.FailAll(rule.Cancel, rule.JustifiedFailure.Set(), call.Called, "nobody has cancelled it")
+		v.FailAll(rule.Cancel, rule.JustifiedFailure.Set(), call.Called, "the call was never cancelled")
 	case e.Cause == trace.CauseClosed && !v.Shutdown.Called:
-		v.Fail(rule.JustifiedFailure, call.Called, "that is not the cause: nobody has closed the client")
+		v.Fail(rule.JustifiedFailure, call.Called, "the reported cause is wrong: Close was never called")
 	}
 	switch {
 	case e.Outcome == trace.Indeterminate:
@@ -31,25 +31,27 @@ func checkClaimAboutSending(v *check.View) {
 	}
 }
 
-// claimsNotSent reports whether the outcome in the current event, which is no result, is true only if the request was
-// not sent. Refused and Expired claim that the acquire is not granted, which the client can also know from a T or B.
+// claimsNotSent reports whether the failed call's outcome implies that its request was never sent. Refused and Expired
+// promise that the lock was not granted, so they imply it too, unless the client received a "timed-out" or "busy"
+// reply.
 func claimsNotSent(v *check.View) bool {
 	denied := v.Call.Reply.Frame == wire.OpTimedOut || v.Call.Reply.Frame == wire.OpBusy
 	return v.Event.Outcome == trace.NotSent || !v.Event.Outcome.InDoubt() && !denied
 }
 
-// checkNotSent verifies the claim that no request was sent. If one is still being written, unwritten has the verdict.
+// checkNotSent verifies a call's claim that its request was not sent. If the write is still pending,
+// unwritten.checkWithdrawn verifies the claim later.
 func checkNotSent(v *check.View) {
 	call := v.Call
 	if call.Repeated || v.IsShared(call) {
-		return // The request may be that of another release.
+		return // The request may belong to another release of the same grant.
 	}
 	if !call.Sent {
 		v.Count(rule.NotSent)
 		return
 	}
 	if v.Event.Outcome != trace.NotSent && (call.Stage == facts.Answered && !call.Lost || mayMistakeFrame(v)) {
-		failMismatch(v, rule.NotSent.Set()) // The client seems to have taken some other frame for a denial.
+		failMismatch(v, rule.NotSent.Set()) // The client apparently mistook another frame for a denial.
 		return
 	}
 
@@ -60,7 +62,7 @@ func checkNotSent(v *check.View) {
 		broken = rule.EndsSent
 	}
 	v.FailAll(broken, rule.NotSent.Set()|doubtRules(call), facts.MarkOfKind(trace.FrameSent),
-		"the transport has accepted a byte of its request")
+		"the transport accepted at least one byte of its request")
 }
 
 // doubtRules returns the rules that require a sent acquire to end as Indeterminate.
@@ -75,7 +77,8 @@ func doubtRules(call *facts.Call) (rules rule.Set) {
 	return rules
 }
 
-// cancelIf returns rule cancel for a cancelled call, because that rule then also specifies the call's outcome.
+// cancelIf returns a set containing rule cancel if the call was cancelled, since that rule then also governs the
+// outcome.
 func cancelIf(cancelled bool) rule.Set {
 	if cancelled {
 		return rule.Cancel.Set()
@@ -83,17 +86,17 @@ func cancelIf(cancelled bool) rule.Set {
 	return 0
 }
 
-// checkMaybeSent forbids the outcome Indeterminate if the client knows that nothing was sent.
+// checkMaybeSent rejects an Indeterminate outcome if the client must know that nothing was sent.
 func checkMaybeSent(v *check.View) {
 	call := v.Call
 	if call.MayBeSent() || call.Repeated || v.IsShared(call) || call.Reply.Kind != trace.Nothing {
 		return
 	}
 	if call.Release && call.Cancelled {
-		return // The client may go on with it.
+		return // The client may finish the release in the background.
 	}
-	// A client with slack has threads and buffers of its own, from which it cannot take a request back. So it may be in
-	// doubt once it could have passed the request to a connection, whatever the trace shows.
+	// A client with slack may hand a request to an internal thread or buffer and be unable to take it back. It may
+	// therefore report Indeterminate whenever a connection was available, even if the trace shows no write.
 	hasConn := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.Open }) != nil
 	if v.HasSlack() && (hasConn || !v.Precedes(v.OpenUntil, call.Start)) {
 		return
@@ -101,7 +104,8 @@ func checkMaybeSent(v *check.View) {
 	v.FailAll(rule.NotSent, cancelIf(call.Cancelled), call.Called, "no byte of its request was sent")
 }
 
-// checkNoResend forbids an acquire frame if its owner, or another request of its call, may have been sent before.
+// checkNoResend rejects an acquire frame if a request with the same owner, or for the same call, may already have been
+// sent.
 func checkNoResend(v *check.View) {
 	e, call := v.Event, v.Call
 	if v.ReusesID(e) {
@@ -112,30 +116,30 @@ func checkNoResend(v *check.View) {
 	}
 	switch owner, _ := v.OwnerOf(e.Owner.N); {
 	case call != nil && call.Reply.Frame == wire.OpBusy:
-		v.FailAll(rule.Busy, rule.NoResend.Set(), call.Reply, "the client retries after %v", call.Reply)
+		v.FailAll(rule.Busy, rule.NoResend.Set(), call.Reply, "the client retried after %v", call.Reply)
 	case owner.Sent:
-		v.Fail(rule.NoResend, facts.MarkOfKind(trace.FrameSent), "an acquire with this owner was sent before")
+		v.Fail(rule.NoResend, facts.MarkOfKind(trace.FrameSent), "an acquire with this owner was already sent")
 	case call != nil && call.MayBeSent():
 		v.Fail(rule.NoResend, facts.MarkOfKind(trace.FrameWritten),
-			"an earlier request of this call may have reached the server")
+			"an earlier request for this call may have reached the server")
 	case call != nil && call.Stage == facts.Answered:
-		v.Fail(rule.NoResend, call.Reply, "%v has failed this call", call.Reply)
+		v.Fail(rule.NoResend, call.Reply, "this call had already failed with %v", call.Reply)
 	}
 }
 
-// unwritten follows the calls that return before it is known whether their request is sent. The request must not be
-// sent afterwards, unless the outcome has left that open, or has come from an unmatched reply: the request may be in a
-// buffer from which the client cannot take it.
+// unwritten tracks calls that return before their request is known to be sent, and verifies that it is not sent
+// afterward. A late send is allowed if the outcome was in doubt or came from an unmatched reply, because the request
+// may be in a buffer that the client cannot clear.
 type unwritten struct {
-	// acquires has those that have returned without a request. The trace shows no owner for them, so they go by their
-	// key and their lease, by which the simulator tells the calls of a client apart.
+	// acquires holds the acquires that returned before their request was written. Their owner IDs are unknown, so they
+	// are indexed by key and lease, which the simulator uses to distinguish a client's calls.
 	acquires facts.Table[returnedAcquire]
-	// withdrawn has the requests in a pending write whose callers were told that they were not sent.
+	// withdrawn holds requests that are part of a pending write but were already reported to their callers as not sent.
 	withdrawn []withdrawal
 }
 
 type returnedAcquire struct {
-	mayAppear bool // its frame may still be written
+	mayAppear bool // the client is still allowed to write the request
 	cancelled bool `state:"report"`
 }
 
@@ -173,12 +177,12 @@ func (k *unwritten) recordReturn(v *check.View) {
 	}
 }
 
-// checkAcquireWithoutCall checks an acquire frame that the simulator has attributed to no open call.
+// checkAcquireWithoutCall checks an acquire frame that the simulator could not attribute to an open call.
 func (k *unwritten) checkAcquireWithoutCall(v *check.View) {
 	e := v.Event
 	returned := k.acquires.Find(facts.Name{Key: int32(e.Key), ID: uint64(facts.Millis(e.Lease))})
 	switch owner, _ := v.OwnerOf(e.Owner.N); {
-	case owner.Sent: // checkNoResend has reported it.
+	case owner.Sent: // Already reported by checkNoResend.
 	case returned == nil:
 		failUnknownAcquire(v)
 	case !returned.mayAppear:
@@ -194,7 +198,7 @@ func (k *unwritten) checkWithdrawn(v *check.View) {
 	}
 	if v.Event.Kind != trace.FrameUnsent {
 		v.FailAll(rule.NotSent, cancelIf(w.cancelled), facts.MarkOfKind(trace.OutcomeReached),
-			"its call has ended as if it had not been sent")
+			"the caller was already told that this request was not sent")
 	}
 	k.withdrawn = facts.Remove(k.withdrawn, w)
 }

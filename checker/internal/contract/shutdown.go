@@ -7,20 +7,21 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks Close (closes). It may wait for work in progress, but once it has returned, nothing is left.
+// This file checks Close (rule closes). Close may wait for work in progress, but no call or connection may remain after
+// it returns.
 
-// isAfterClose reports whether the client has surely seen Close before call.
+// isAfterClose reports whether the client definitely saw Close before call began.
 func isAfterClose(v *check.View, call *facts.Call) bool {
 	return v.Shutdown.Called && v.Precedes(v.Shutdown.CalledAt, call.Start)
 }
 
-// isShutDown reports whether Close has returned, and the client has had the time to finish what it has set off.
+// isShutDown reports whether Close has returned and the client has had time to finish cleaning up.
 func isShutDown(v *check.View) bool {
 	return v.Shutdown.Returned && v.HasReacted(v.Shutdown.ReturnedAt)
 }
 
-// checkShutDown requires an acquire that is called after Close to be refused at once. After Close has returned, it
-// reports any call that is open and any connection that is up.
+// checkShutDown verifies that acquires called after Close are rejected immediately, and that no call or connection
+// remains open once Close has returned.
 func checkShutDown(v *check.View) {
 	if !v.Shutdown.Called {
 		return
@@ -30,14 +31,14 @@ func checkShutDown(v *check.View) {
 		case call.Tainted || !v.HasReacted(call.ChangedAt):
 		case !call.Release && isAfterClose(v, call):
 			omitReaction(v, rule.Closes, v.EventOf(&call.Called), v.Shutdown.Call,
-				"the client is closed, so it has to refuse the call at once, and does not")
+				"the client is closed but did not reject the call immediately")
 		case isShutDown(v) && !mayWaitForTransport(v, call):
-			failShutDown(v, call.Called, "the "+v.CallText(call)+" does not return")
+			failShutDown(v, call.Called, "the "+v.CallText(call)+" is still pending")
 		}
 	}
 	for i := range v.Conns {
 		if conn := &v.Conns[i]; isShutDown(v) && !conn.Down && !conn.Tainted {
-			failShutDown(v, conn.Dial, facts.ConnText(conn.ID)+" is not closed")
+			failShutDown(v, conn.Dial, facts.ConnText(conn.ID)+" is still open")
 		}
 	}
 }
@@ -45,18 +46,18 @@ func checkShutDown(v *check.View) {
 // checkNoDialAfterClose forbids a dial once Close has returned.
 func checkNoDialAfterClose(v *check.View) {
 	if isShutDown(v) {
-		failShutDown(v, facts.MarkOf(v.Event), "the client dials")
+		failShutDown(v, facts.MarkOf(v.Event), "the client is still dialing")
 	}
 }
 
-// failShutDown reports that a call or a connection outlasts Close. what describes it, and left is the event that began
-// it.
+// failShutDown reports a call or connection that outlived Close. left is the event that started the call or connection,
+// and what is the description for the report.
 func failShutDown(v *check.View, left facts.Mark, what string) {
 	v.Omit(rule.Closes, v.EventOf(&v.Shutdown.Call), left, "Close has returned, but %s", what)
 }
 
-// checkCloseEnds requires Close to return within twice the client's longest timeout, apart from the time that the
-// transport takes to end the connections.
+// checkCloseEnds requires Close to return within twice the client's longest timeout, not counting time spent waiting
+// for the transport to tear down connections.
 func checkCloseEnds(v *check.View) {
 	s := &v.Shutdown
 	if !s.Called || s.Returned {
@@ -66,6 +67,6 @@ func checkCloseEnds(v *check.View) {
 	ending := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.Down }) != nil
 	if !ending && v.HasPassed(facts.Later(s.CalledAt, v.EndedAt), limit) {
 		v.Omit(rule.Closes, v.EventOf(&s.Call), s.Call,
-			"Close does not return within %s, twice the client's longest timeout", trace.Span(limit))
+			"Close did not return within %s, twice the client's longest timeout", trace.Span(limit))
 	}
 }

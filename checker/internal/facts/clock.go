@@ -3,14 +3,14 @@ package facts
 import "ticketing/model/trace"
 
 const (
-	// Resolution is by how much a timer may miss its limit in either direction, because it counts whole milliseconds.
+	// Resolution is how early or late a timer may fire, given that timers count whole milliseconds.
 	Resolution = trace.Millisecond
-	// forever is longer than any run. Three of them can be added without an overflow.
+	// forever is longer than any run, but small enough that 3*forever does not overflow.
 	forever trace.Time = 1 << 61
 )
 
-// A Moment is a point in a client's time, on each of the scales of its [Clock]. The zero Moment is long past, so one
-// that was never set needs no special case.
+// A Moment is a point in time on each scale of a client's [Clock]. The zero Moment is in the distant past, so unset
+// values need no special handling.
 type Moment struct {
 	Step    int64      `state:"neutral: an order that matters after the step is encoded"`
 	Reading trace.Time `state:"unused: delays of a client"`
@@ -18,55 +18,57 @@ type Moment struct {
 	Free    trace.Time `state:"unused: slack"`
 }
 
-// Never is a moment that does not come.
+// Never is a moment later than the end of any run.
 var Never = Moment{Step: int64(forever), Reading: 2 * forever, Running: 2 * forever, Free: 2 * forever}
 
-// Later returns the later of two moments, separately on each scale.
+// Later returns the field-by-field maximum of a and b.
 func Later(a, b Moment) Moment {
-	return Moment{max(a.Step, b.Step), max(a.Reading, b.Reading), max(a.Running, b.Running), max(a.Free, b.Free)}
+	return Moment{
+		max(a.Step, b.Step), max(a.Reading, b.Reading), max(a.Running, b.Running), max(a.Free, b.Free),
+	}
 }
 
-// Add returns the moment at which a timer ends that starts at m. Only its reading and its running time differ from m.
+// Add returns the moment span after m. It advances only Reading and Running, the two scales used for timers.
 func (m Moment) Add(span trace.Time) Moment {
 	m.Reading += span
 	m.Running += span
 	return m
 }
 
-// A Clock measures time as one client does, so drift needs no arithmetic. It has three scales.
+// A Clock measures time from one client's point of view, so checks need not correct for drift. It keeps three time
+// scales.
 //
-// A reading is what the client's clock shows. It decides whether a timer may have fired.
+// The reading is the time on the client's clock. It determines whether a timer may have fired.
 //
-// The running time decides whether a timer must have fired. It leaves out every delay, which is time by which the
-// client is woken later than it has asked: because of a late timer, a pause, a preemption or a jump of its clock. For
-// example, a client asks to be woken in 5 ms, and is paused for 1 s. Its reading has then advanced by 1 s, its running
-// time by 5 ms, and the other 995 ms are a delay.
+// Running time determines whether a timer must have fired. It excludes delays, in which the client wakes later than
+// requested because of a late timer, pause, preemption or clock jump. For example, if a client asks to wake in 5 ms but
+// is paused for 1 s, its reading advances by 1 s and its running time by 5 ms. The other 995 ms is a delay.
 //
-// The free time decides whether a client with slack must have reacted to an input. It is the running time during which
-// no write was pending, because a client with one thread does nothing else while a write blocks.
+// Unblocked time determines whether a client with slack must have reacted to an input. It is the running time during
+// which no write was pending, because a single-threaded client can do nothing else while a write blocks.
 type Clock struct {
 	Step    int64      `state:"neutral: only its order matters"` // the number of the client's current step
-	Reading trace.Time `state:"unused: delays of a client"`      // what the client's clock shows
-	Highest trace.Time // the highest reading so far; a client may clamp its clock to that
+	Reading trace.Time `state:"unused: delays of a client"`      // the time on the client's clock
+	Highest trace.Time // the highest reading so far, which a client may use to keep its clock monotonic
 	Running trace.Time
 
 	free    trace.Time `state:"unused: slack"`
 	slack   trace.Time
-	wake    trace.Time // the reading at which the client has asked to be woken
-	resumes trace.Time // the reading until which one of the client's threads is preempted
+	wake    trace.Time // the reading at which the client asked to be woken
+	resumes trace.Time // the reading at which a preempted client thread resumes
 
-	delay     trace.Time `state:"unused: slack"` // the sum of the latest delays that were at most a slack apart
+	delay     trace.Time `state:"unused: slack"` // total of recent delays; a gap longer than the slack resets it
 	delayedAt trace.Time `state:"unused: slack"` // the running time of the latest delay
-	blocked   trace.Time `state:"unused: slack"` // how long writes were last pending without a break
-	blockedAt trace.Time `state:"unused: slack"` // the free time at which that was
+	blocked   trace.Time `state:"unused: slack"` // length of the latest continuous period with a write pending
+	blockedAt trace.Time `state:"unused: slack"` // the unblocked time at which writes last blocked
 }
 
-// newClock returns a clock for which the zero Moment is long past.
+// newClock returns a clock that starts long after the zero Moment.
 func newClock(slack trace.Time) Clock {
 	return Clock{Step: 1, Running: forever / 4, free: forever / 4, slack: slack}
 }
 
-// advance sets the clock to a new reading, and returns how much running time has passed.
+// advance sets the clock to a new reading and returns the elapsed running time.
 func (c *Client) advance(reading trace.Time) (slept trace.Time) {
 	c.Reading = reading
 	passed := reading - c.Highest
@@ -86,7 +88,7 @@ func (c *Client) advance(reading trace.Time) (slept trace.Time) {
 		c.blocked, c.blockedAt = passed, c.free
 	}
 
-	// The first reading is no delay, because a clock may start anywhere.
+	// A clock may start at any value, so the jump to its first reading does not count as a delay.
 	if slept < passed && c.Step > 1 {
 		c.delay = c.RecentDelay() + passed - slept
 		c.delayedAt = c.Running
@@ -94,14 +96,14 @@ func (c *Client) advance(reading trace.Time) (slept trace.Time) {
 	return slept
 }
 
-// sleptUntil returns the running time that passes until the clock shows a reading. Neither the time of a preemption
-// counts, nor the time after the client wanted to be woken.
+// sleptUntil returns the running time between now and the given reading. It excludes time spent preempted and any time
+// past the client's requested wakeup.
 func (c *Clock) sleptUntil(reading trace.Time) trace.Time {
 	return max(0, min(reading, c.wake)-max(c.Highest, c.resumes))
 }
 
-// RecentDelay returns the length of the delays that may have come between something that the client has decided, and
-// the present event, in which the trace shows it. It is 0 if the latest delay is more than one slack ago.
+// RecentDelay returns how long the client may have been held up between deciding on an action and the action appearing
+// in the trace as the current event. It returns 0 if the time since the last delay exceeds the slack.
 func (c *Clock) RecentDelay() trace.Time {
 	if c.Running-c.delayedAt > c.slack {
 		return 0
@@ -109,12 +111,12 @@ func (c *Clock) RecentDelay() trace.Time {
 	return c.delay
 }
 
-// Now returns the present moment.
+// Now returns the current moment.
 func (c *Clock) Now() Moment { return Moment{c.Step, c.Reading, c.Running, c.free} }
 
-// timerStart returns the start of a timer for a dial, a write or a request that the trace shows now. A thread may have
-// started that timer, and then been held up, or have left its bytes in a buffer behind a write that blocks. So the
-// reading is that before the recent delays and the recent blocked writes.
+// timerStart returns the moment at which the client may have started timing the current dial, write or request. A
+// thread can start a timer and then be held up, or leave its bytes buffered behind a blocked write, so the reading is
+// backdated by any recent delays and blocked writes.
 func (c *Clock) timerStart() Moment {
 	m := c.Now()
 	if c.HasSlack() {
@@ -126,34 +128,33 @@ func (c *Clock) timerStart() Moment {
 	return m
 }
 
-// at returns the moment at which the clock will show a reading. If the clock has shown it already, the running time of
-// the result is the present one.
+// at converts a clock reading to a Moment. If the reading is in the past, the result uses the current running time.
 func (c *Clock) at(reading trace.Time) Moment {
 	return Moment{Reading: reading, Running: c.Running + max(0, reading-c.Highest)}
 }
 
-// HasSlack reports whether the client may lag behind its inputs, and the trace behind the client. Otherwise the client
-// reacts to each input within its step.
+// HasSlack reports whether the client is allowed time to react to an input, in which case its actions may also appear
+// in the trace late. A client without slack reacts within the same step.
 func (c *Clock) HasSlack() bool { return c.slack > 0 }
 
-// IsTimerDue reports whether a timer of the client may fire in the current step. The runtime of a client with slack may
-// round its timers.
+// IsTimerDue reports whether one of the client's timers may fire in the current step. For clients with slack, it allows
+// for timer rounding by the runtime.
 func (c *Clock) IsTimerDue() bool { return c.wake <= c.Highest+min(c.slack, Resolution) }
 
-// MayHavePassed reports whether a timer that was set for span after m may have fired. It compares readings, and serves
-// the checks that forbid acting too early.
+// MayHavePassed reports whether a timer of duration span, started at m, may have fired. It compares clock readings. Use
+// it to check that the client did not act too early.
 func (c *Clock) MayHavePassed(m Moment, span trace.Time) bool {
 	return c.Highest+Resolution > m.Reading+span
 }
 
-// HasPassed reports whether a timer that was set for span after m has surely fired, and the client has had its slack to
-// act on it. It compares running times, and serves the checks that forbid acting too late.
+// HasPassed reports whether a timer of duration span, started at m, has definitely fired and the client has had time to
+// react. It compares running times. Use it to check that the client did not act too late.
 func (c *Clock) HasPassed(m Moment, span trace.Time) bool {
 	return c.Running > m.Running+span+Resolution+c.slack
 }
 
-// Precedes reports whether the client has surely dealt with an input at a before it sees one at b. If neither of two
-// inputs precedes the other, they race.
+// Precedes reports whether the client is guaranteed to handle an input at moment a before it sees an input at moment b.
+// Two inputs race if neither precedes the other.
 func (c *Clock) Precedes(a, b Moment) bool {
 	if c.HasSlack() {
 		return a.Free+c.slack+Resolution < b.Free
@@ -161,13 +162,13 @@ func (c *Clock) Precedes(a, b Moment) bool {
 	return a.Step < b.Step
 }
 
-// HasReacted reports whether the client has had the time to react to an input at m.
+// HasReacted reports whether the client has had time to react to an input that arrived at m.
 func (c *Clock) HasReacted(m Moment) bool { return c.Precedes(m, c.Now()) }
 
-// Millis converts the wait or the lease of an event.
+// Millis converts an event's wait or lease from milliseconds to a trace.Time.
 func Millis(ms uint32) trace.Time { return trace.Time(ms) * trace.Millisecond }
 
-// CeilSeconds rounds a wait or a lease up to whole seconds, and to at least one, as a client does for the wire.
+// CeilSeconds rounds a wait or lease up to whole seconds, with a minimum of one, as clients do when encoding a request.
 func CeilSeconds(span trace.Time) trace.Time {
 	return max(1, (span+trace.Second-1)/trace.Second) * trace.Second
 }

@@ -7,8 +7,8 @@ import (
 	"ticketing/model/trace"
 )
 
-// A Mark keeps what a report needs of an earlier event of a client. Unlike a trace.Event it has no slices, so it stays
-// valid when the simulator reuses its buffers.
+// An EventRef is a compact copy of an earlier client event, kept for violation reports. Unlike a trace.Event it
+// contains no slices, so it stays valid when the simulator reuses its buffers.
 type Mark struct {
 	Step  int64
 	Conn  trace.ConnID
@@ -26,7 +26,7 @@ type Mark struct {
 	Frame wire.Op
 }
 
-// MarkOf returns the mark of e.
+// RefTo returns an EventRef for e.
 func MarkOf(e *trace.Event) Mark {
 	return Mark{
 		Step: e.Step, Conn: e.Conn, Token: e.Token, Size: uint32(e.Size), Kind: e.Kind, Frame: e.Frame,
@@ -36,10 +36,10 @@ func MarkOf(e *trace.Event) Mark {
 	}
 }
 
-// MarkOfKind returns a mark for an event of which only the kind is known.
+// RefOfKind returns an EventRef that records only an event's kind.
 func MarkOfKind(kind trace.Kind) Mark { return Mark{Kind: kind} }
 
-// EventOf rebuilds the event that m was made from, as far as m has kept it.
+// EventOf reconstructs the event that m refers to. Fields that m does not store are left zero.
 func (c *Client) EventOf(m *Mark) *trace.Event {
 	return &trace.Event{
 		Client: c.Index, At: m.at, Deadline: m.deadline, Step: m.Step, Conn: m.Conn, Op: m.op,
@@ -50,12 +50,12 @@ func (c *Client) EventOf(m *Mark) *trace.Event {
 	}
 }
 
-// Carries reports whether m is a reply with the result that a call returns in e.
+// Carries reports whether m is a reply that matches the call outcome in e.
 func (m *Mark) Carries(e *trace.Event) bool {
 	switch e.Outcome {
 	case trace.Granted:
 		return m.Frame == wire.OpGranted && m.Token == e.Token
-	case trace.Declined: // The client hands the grant back, so the caller gets no token to compare.
+	case trace.Declined: // The client releases the grant instead of returning it, so there is no token to compare.
 		return m.Frame == wire.OpGranted
 	case trace.TimedOut, trace.Expired:
 		return m.Frame == wire.OpTimedOut
@@ -70,12 +70,13 @@ func (m *Mark) Carries(e *trace.Event) bool {
 	}
 }
 
-// String describes a read or a reply in a noun phrase, such as `the reply "busy a" at 1.500000 s`.
+// String describes a read or a reply as a noun phrase, such as `the reply "busy a" at 1.500000 s`.
 func (m Mark) String() string {
 	var what string
 	switch {
 	case m.Kind == trace.BytesReceived:
-		// A frame replaces its read as the client's input, and so does a malformed one. This read has brought neither.
+		// A complete or malformed frame would have replaced the read in Client.Input, so this read delivered only part
+		// of a valid frame.
 		what = "the start of a valid frame"
 	case m.Frame == wire.OpNone:
 		what = "the malformed frame"

@@ -5,26 +5,29 @@ import (
 	"ticketing/model/trace"
 )
 
-// An Orphan is a grant that reaches the client, and that no caller will get.
+// An Orphan is a grant that reaches the client but is never returned to a caller.
 type Orphan struct {
-	Name     // of its release
+	Name     // identifies the grant by key and token
 	Delivery Mark
 
-	// Late says that it answers a request whose caller has left. Otherwise it answers none, or its call ignores it.
+	// Late is true if the grant answers a request whose caller already gave up. Otherwise the grant matches no request,
+	// or its call ignored it.
 	Late bool
-	// Safe says that the client has to read it, and can tell that no caller holds it.
+	// Safe is true if the client must have read the grant and can tell that no caller holds it.
 	Safe bool
-	// Old says that its token is no higher than one that a caller got. A client need not remember those tokens one by
-	// one, so it may leave such a grant alone, unless it still has the request.
+	// Old is true if a caller already received an equal or higher token. Clients need not remember every token they
+	// hand out, so they may skip releasing an old grant unless its request is still pending.
 	Old bool
-	// Matched says that it answers a request, and that the client has to read it unless it closes the connection. No
-	// other grant has had its token.
+	// Matched is true if the grant answers a request, its token is unique, and the client must either read it or close
+	// the connection.
 	Matched bool
 }
 
-// OrphanOf returns the orphan that e makes, if it makes one. That happens in three ways: a grant answers a request
-// whose caller has left, it answers no request at all, or an acquire returns without the grant that was delivered for
-// it.
+// OrphanOf returns the orphan created by e, if any. A grant becomes an orphan in one of three ways:
+//
+//   - It answers a request whose caller already gave up.
+//   - It matches no request.
+//   - It was delivered for an acquire that then returned a different outcome.
 func (c *Client) OrphanOf(e *trace.Event) (_ Orphan, ok bool) {
 	switch {
 	case e.Kind == trace.ReplyRead && e.Frame == wire.OpGranted && c.Conn != nil:
@@ -42,8 +45,8 @@ func (c *Client) unclaimedGrant(e *trace.Event) (_ Orphan, ok bool) {
 		return Orphan{}, false
 	}
 
-	// If the client cannot have asked for the grant, or the token has come before, then somebody may hold it. In a
-	// pool, each connection may know only the owners that it has written itself.
+	// Someone may be holding the grant if the client never requested it or has seen its token before. In a pool, each
+	// connection might recognize only the owner IDs it wrote itself.
 	owner, ownOwner := c.OwnerOf(e.Owner.N)
 	ownOwner = ownOwner && (owner.conn == e.Conn || c.MostConns == 1)
 	unheld := ownOwner && e.Key != trace.None && !c.WasDelivered(e.Token)
@@ -54,21 +57,22 @@ func (c *Client) unclaimedGrant(e *trace.Event) (_ Orphan, ok bool) {
 	}, true
 }
 
-// isCopyOfCallersGrant reports whether the client has to know that the unmatched grant in e belongs to a caller.
+// isCopyOfCallersGrant reports whether the client must recognize the unmatched grant in e as a duplicate of a caller's
+// grant.
 func (c *Client) isCopyOfCallersGrant(e *trace.Event) bool {
 	name := ReleaseOf(e)
 	if g := c.GrantOf(name); !g.Claimed || g.ReleaseCalled || g.Orphaned {
 		return false
 	}
-	// A client with slack may read two connections in any order, and so get to the copy before the original.
+	// A client with slack may read its connections in any order, so it may see the duplicate before the original.
 	mayBeUnread := func(call *Call) bool {
 		return !call.Release && call.GrantName(call.Reply.Token) == name && call.Conn != e.Conn
 	}
 	return !c.HasSlack() || First(c.Calls, mayBeUnread) == nil
 }
 
-// ignoredGrant returns the grant that was delivered for the call which returns another outcome in e, if there is one.
-// Only the outcome Declined shows that the client has read the grant.
+// ignoredGrant returns an orphan if the call ending in e was delivered a grant but returned a different outcome. Only a
+// Declined outcome proves that the client read the grant.
 func (c *Client) ignoredGrant(e *trace.Event) (_ Orphan, ok bool) {
 	call := c.Call
 	if call.Reply.Frame != wire.OpGranted {
@@ -85,8 +89,8 @@ func (c *Client) ignoredGrant(e *trace.Event) (_ Orphan, ok bool) {
 	}, true
 }
 
-// UnparsedGrants returns how many grants the read in e may have brought without the trace showing them. The trace
-// parses nothing after a close or a fatal frame, but the client may.
+// UnparsedGrants returns an upper bound on the grants hidden in the unparsed bytes of read e. The trace stops parsing
+// after a close or a fatal frame, but the client might keep going.
 func (c *Client) UnparsedGrants(e *trace.Event) (count int) {
 	if !c.isUnparsed(e) {
 		return 0
@@ -99,7 +103,7 @@ func (c *Client) UnparsedGrants(e *trace.Event) (count int) {
 	return count
 }
 
-// isUnparsed reports whether e is a read, or the last frame of one, that may have bytes for which no event follows.
+// isUnparsed reports whether e belongs to a read whose remaining bytes may not be parsed into events.
 func (c *Client) isUnparsed(e *trace.Event) bool {
 	switch {
 	case c.Conn == nil:
@@ -110,8 +114,8 @@ func (c *Client) isUnparsed(e *trace.Event) bool {
 	return e.Kind == trace.ReplyRead && c.IsFatal(e) && !IsResult(e.Frame)
 }
 
-// recordUnparsed makes an orphan of whatever the server has granted to an unanswered acquire on the connection of e, if
-// the client may find that grant in bytes which the trace does not parse.
+// recordUnparsed accounts for grants that the client may find in bytes the trace does not parse. If e leaves such
+// bytes, every grant issued to an unanswered acquire on e's connection is marked as an orphan.
 func (c *Client) recordUnparsed(e *trace.Event) {
 	if !c.isUnparsed(e) {
 		return
@@ -122,7 +126,8 @@ func (c *Client) recordUnparsed(e *trace.Event) {
 			continue
 		}
 		owner, _ := c.OwnerOf(req.ID)
-		if name := (Name{ID: owner.Token, Key: req.Key, Release: true}); owner.Token != 0 && !c.GrantOf(name).Claimed {
+		name := Name{ID: owner.Token, Key: req.Key, Release: true}
+		if owner.Token != 0 && !c.GrantOf(name).Claimed {
 			c.grants.Add(name).Orphaned = true
 		}
 	}

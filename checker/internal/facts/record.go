@@ -10,16 +10,17 @@ import (
 	"ticketing/model/wire03"
 )
 
-// Reset forgets all facts, for a new run. Config, Server and Index must be set.
+// Reset clears all facts for a new run. Config, Server and Index must already be set.
 func (c *Client) Reset() {
 	c.CopyFrom(&Client{Clock: newClock(c.Traits.Slack), Health: Health{Since: Never}})
 }
 
-// Begin prepares the facts for the checks of e, which is an event of the client or its callers, its crash, a jump of
-// its clock or a fault that strikes it. It reports whether any running time has passed since the event before.
+// Begin prepares the facts for checking e and reports whether any running time (see [Clock]) has passed since the
+// previous event. The event must concern this client: an input, an action, a call, a crash, a clock jump or an injected
+// fault.
 func (c *Client) Begin(e *trace.Event) (timePassed bool) {
-	// At a clock jump, e.Local is the reading after the jump. The clock did show the one before, and a client that was
-	// just starting up may have read it without any event.
+	// For a clock jump, e.Local is the reading after the jump. Advance to the reading before it, which a client that
+	// was starting up may have observed without producing an event.
 	slept := c.advance(e.Local - e.Jump)
 	if c.Health.Since.Step == Never.Step && !c.Health.faulty && c.Server.Leader() != trace.None {
 		c.recordHealed(e, slept)
@@ -38,7 +39,7 @@ func (c *Client) Begin(e *trace.Event) (timePassed bool) {
 	switch e.Kind {
 	case trace.ReplyRead:
 		if c.Conn != nil && c.Conn.Down {
-			c.Conn = nil // A connection that the client has closed delivers nothing.
+			c.Conn = nil // Ignore frames that arrive after the client closed the connection.
 		}
 		c.Request = c.answeredBy(e)
 	case trace.FrameSent, trace.FrameUnsent:
@@ -50,7 +51,8 @@ func (c *Client) Begin(e *trace.Event) (timePassed bool) {
 	return slept > 0
 }
 
-// EndRun lets endless time pass, so that all that the client has left undone is overdue. It will never be woken again.
+// EndRun advances the clock past every time limit, so that any unfinished work is overdue. It is called when the client
+// will never be woken again.
 func (c *Client) EndRun() {
 	c.Step++
 	c.Highest += forever
@@ -71,15 +73,17 @@ func (c *Client) answeredBy(e *trace.Event) *Request {
 	return nil
 }
 
-// recordHealed sets the start of a healthy period, in the first event of the client after it has begun. That start is
-// known only on the simulator's clock, and the client's may be slower. slept is the running time that has just passed.
+// recordHealed records the start of a healthy period, where e is the client's first event in that period and slept is
+// the running time since its previous event. The start is known only in simulator time, so the conversion allows for a
+// slow client clock.
 func (c *Client) recordHealed(e *trace.Event, slept trace.Time) {
 	passed := e.At - c.Health.changedAt
 	passed -= passed / 1_000_000 * trace.Time(c.ClientPPM)
 	c.Health.Since = c.Now().Add(-min(slept, passed))
 }
 
-// RecordEnvironment records an event of the server or the nemesis. Such an event needs no Begin, and no check sees it.
+// RecordEnvironment records a server or nemesis event. The checks do not see these events, so there is no need to call
+// Begin first.
 func (c *Client) RecordEnvironment(e *trace.Event) {
 	h := &c.Health
 	switch {
@@ -96,14 +100,14 @@ func (c *Client) RecordEnvironment(e *trace.Event) {
 	case e.Kind == trace.FaultsBegan, e.Kind == trace.FaultsEnded:
 		h.faulty = e.Kind == trace.FaultsBegan
 		fallthrough
-	case e.Kind == trace.LeaderChanged, e.Fault == fault.NoConnection: // A refused dial may have been to the leader.
+	case e.Kind == trace.LeaderChanged, e.Fault == fault.NoConnection: // The refused dial may have been to the leader.
 		h.Since, h.changedAt = Never, e.At
 	case e.Fault != fault.None && e.Fault.Row().Poses:
 		h.Posing |= 1 << e.Node
 	}
 }
 
-// recordForgery records that a node has forged or replaced the reply in e.
+// recordForgery records that a node forged or replaced the reply in e.
 func (c *Client) recordForgery(e *trace.Event) {
 	if conn := c.FindConn(e.Conn); conn != nil {
 		conn.forged = true
@@ -113,7 +117,7 @@ func (c *Client) recordForgery(e *trace.Event) {
 	}
 }
 
-// Record stores the event that was passed to Begin.
+// Record updates the facts with e, the event last passed to Begin.
 func (c *Client) Record(e *trace.Event) {
 	switch e.Kind {
 	case trace.StepEnded:
@@ -134,7 +138,7 @@ func (c *Client) Record(e *trace.Event) {
 	case trace.DialStarted:
 		c.recordDial(e)
 	case trace.ClientCrashed, trace.ClientStopped:
-		c.CopyFrom(&Client{Clock: c.Clock, Health: c.Health}) // The next incarnation inherits nothing else.
+		c.CopyFrom(&Client{Clock: c.Clock, Health: c.Health}) // All other state is lost on restart.
 	default:
 		if e.Kind == trace.FaultInjected && e.Fault.Row().Suspends {
 			c.resumes = c.Highest + e.Pause
@@ -144,7 +148,7 @@ func (c *Client) Record(e *trace.Event) {
 	}
 }
 
-// recordOnConn records an event of one connection.
+// recordOnConn records an event that occurred on conn.
 func (c *Client) recordOnConn(e *trace.Event, conn *Conn) {
 	switch e.Kind {
 	case trace.ConnOpened:
@@ -157,9 +161,9 @@ func (c *Client) recordOnConn(e *trace.Event, conn *Conn) {
 		conn.Writing = true
 		conn.WriteAt = c.timerStart()
 		conn.Write = MarkOf(e)
-		conn.MidFrame = len(e.Word) > 0 // Word has the incomplete frame at the end of the write, if there is one.
+		conn.MidFrame = len(e.Word) > 0 // Word holds the write's trailing partial frame, if any.
 	case trace.FrameSent, trace.FrameUnsent:
-		if c.Request != nil { // Otherwise the frame is no request, or has its reply already.
+		if c.Request != nil { // Skip frames that are not requests or were already answered.
 			c.recordFrameEnd(e, conn)
 		}
 	case trace.WriteEnded:
@@ -173,7 +177,7 @@ func (c *Client) recordOnConn(e *trace.Event, conn *Conn) {
 	case trace.FaultInjected:
 		conn.Torn = conn.Torn || c.Tears(e)
 	case trace.BytesReceived:
-		c.Input = Input{Mark: MarkOf(e), Rules: rule.Fatal.Set()} // That rule tells valid bytes from invalid ones.
+		c.Input = Input{Mark: MarkOf(e), Rules: rule.Fatal.Set()} // Rule fatal defines which bytes are valid.
 		c.recordUnparsed(e)
 		conn.unparsed += len(e.Data)
 	case trace.ReplyRead:
@@ -198,8 +202,8 @@ func (c *Client) GoesDown(e *trace.Event) bool {
 	return (e.Kind == trace.ConnClosed || e.Kind == trace.ConnEnded) && c.Conn != nil && !c.Conn.Down
 }
 
-// Tears reports whether e makes its connection useless although that is still up: a write fails or is short, or the
-// client's own transport gives the connection up.
+// Tears reports whether e makes its connection unusable without closing it. This happens when a write fails or is
+// short, or when the client's transport aborts the connection.
 func (c *Client) Tears(e *trace.Event) bool {
 	if c.Conn == nil {
 		return false
@@ -214,7 +218,8 @@ func (c *Client) Tears(e *trace.Event) bool {
 func (c *Client) recordCall(e *trace.Event) {
 	i := c.searchCall(e.Op)
 	c.Calls = slices.Insert(c.Calls, i, Call{
-		Name: Name{Key: int32(e.Key)}, Op: e.Op, Wait: Millis(e.Wait), Lease: Millis(e.Lease), Recovery: e.Recovery,
+		Name: Name{Key: int32(e.Key)}, Op: e.Op,
+		Wait: Millis(e.Wait), Lease: Millis(e.Lease), Recovery: e.Recovery,
 		Start: c.Now(), ChangedAt: c.Now(), Deadline: Never, ReplyDue: Never, Called: MarkOf(e),
 	})
 
@@ -230,7 +235,7 @@ func (c *Client) recordCall(e *trace.Event) {
 	}
 }
 
-// recordRelease records that call is a Release of the grant with the given name.
+// recordRelease records that call releases the given grant.
 func (c *Client) recordRelease(call *Call, name Name) {
 	call.Name = name
 	g := c.grants.Add(name)
@@ -248,7 +253,7 @@ func (c *Client) recordRelease(call *Call, name Name) {
 		}
 	}
 
-	// The client may let the call join a request that is under way for the same grant.
+	// The client may merge the call into an in-flight release of the same grant.
 	for i := range c.Requests {
 		if req := &c.Requests[i]; req.Name == name && !(req.Sent && c.FindConn(req.Conn).Down) {
 			call.overlaps = true
@@ -266,8 +271,8 @@ func (c *Client) recordCancel(e *trace.Event, call *Call) {
 	}
 }
 
-// recordReturn forgets the call that returns in e. It records what that means for its grant, and for a request that it
-// leaves behind.
+// recordReturn removes the call that returns in e and updates its grant. If no other call is waiting for its request,
+// the request is marked as abandoned.
 func (c *Client) recordReturn(e *trace.Event) {
 	if e.Op == trace.CloseOp {
 		c.Shutdown.Returned, c.Shutdown.ReturnedAt = true, c.Now()
@@ -299,7 +304,7 @@ func (c *Client) recordReturn(e *trace.Event) {
 	}
 }
 
-// recordDial adds the connection that e dials.
+// recordDial adds the connection dialed in e.
 func (c *Client) recordDial(e *trace.Event) {
 	if First(c.Conns, (*Conn).SawFatal) == nil {
 		c.words = c.words[:0]
@@ -311,7 +316,7 @@ func (c *Client) recordDial(e *trace.Event) {
 	c.MostConns = max(c.MostConns, c.UsableConns())
 }
 
-// UsableConns returns the number of connections for which [Conn.IsUsable] holds.
+// UsableConns returns the number of usable connections; see [Conn.IsUsable].
 func (c *Client) UsableConns() (count int) {
 	for i := range c.Conns {
 		if c.Conns[i].IsUsable() {
@@ -321,7 +326,7 @@ func (c *Client) UsableConns() (count int) {
 	return count
 }
 
-// recordRequest records the acquire or release that is being written in e.
+// recordRequest records the acquire or release request written in e.
 func (c *Client) recordRequest(e *trace.Event, conn *Conn) {
 	c.Requests = append(c.Requests, Request{
 		Name: NameOf(e), Conn: conn.ID, Wait: Millis(e.Wait), Lease: Millis(e.Lease), WrittenAt: c.timerStart(),
@@ -332,8 +337,9 @@ func (c *Client) recordRequest(e *trace.Event, conn *Conn) {
 
 	switch {
 	case req.IsLeaderCheck():
-		// A node has forged a grant of the check's token, whose release is the very same frame as a check. The trace
-		// cannot tell which of the two this is, nor which of them a reply answers.
+		// If a node forged a grant with the leader check's token, releasing that grant produces the same frame as a
+		// leader check. The trace cannot distinguish the two requests or their replies, so stop checking the
+		// connection.
 		if c.WasDelivered(wire03.LeaderCheckToken) {
 			c.taintConn(conn.ID)
 		}
@@ -354,8 +360,8 @@ func (c *Client) recordRequest(e *trace.Event, conn *Conn) {
 	conn.Used = true
 }
 
-// recordReleaseWritten makes req the latest request of every open release of its grant, because the frame does not say
-// whose it is.
+// recordReleaseWritten attaches req to every open Release call for its grant, because the frame does not identify the
+// caller.
 func (c *Client) recordReleaseWritten(req *Request) {
 	g := c.grants.Find(req.Name)
 	if g == nil {
@@ -364,14 +370,14 @@ func (c *Client) recordReleaseWritten(req *Request) {
 	g.Written = true
 	for i := range c.Calls {
 		if call := &c.Calls[i]; call.Name == req.Name {
-			// If the call has a request under way already, this one may be somebody else's.
+			// If the call already has a request in flight, req may belong to another release.
 			call.overlaps = call.overlaps || call.Stage != Queued && !call.Lost
 			c.attach(call, req)
 		}
 	}
 }
 
-// attach makes req the latest request of call.
+// attach records req as call's latest request.
 func (c *Client) attach(call *Call, req *Request) {
 	call.Rejections = c.RejectionsInARow(call)
 	call.SentBefore = call.MayBeSent()
@@ -397,7 +403,8 @@ func (c *Client) setStage(call *Call, s Stage) {
 	call.ChangedAt = c.Now()
 }
 
-// recordFrameEnd records the event that tells, at the end of a write, whether one of its requests was sent.
+// recordFrameEnd records whether a request was sent. When a write ends, the trace contains a FrameSent or FrameUnsent
+// event for each of its frames.
 func (c *Client) recordFrameEnd(e *trace.Event, conn *Conn) {
 	name, sent := c.Request.Name, e.Kind == trace.FrameSent
 	if sent {
@@ -422,7 +429,7 @@ func (c *Client) recordFrameEnd(e *trace.Event, conn *Conn) {
 	}
 }
 
-// recordSent records that the transport has accepted a byte of req.
+// recordSent records that the transport accepted at least one byte of req.
 func (c *Client) recordSent(req *Request) {
 	req.Sent = true
 	if !req.Release {
@@ -432,11 +439,11 @@ func (c *Client) recordSent(req *Request) {
 	}
 }
 
-// recordFrame records a complete frame that conn delivers.
+// recordFrame records a complete frame received on conn.
 func (c *Client) recordFrame(e *trace.Event, conn *Conn) {
 	c.Input.Place++
 	if e.Frame == wire.OpKeepAlive && c.Input.Kind == trace.ReplyRead {
-		return // A keep-alive means nothing, so the client is reacting to the frame before it.
+		return // Keep-alives need no reaction, so the previous frame remains the current input.
 	}
 	c.Input = Input{Mark: MarkOf(e), Rules: ruleFor(e).Set(), Answered: c.Request != nil, Place: c.Input.Place}
 	c.recordUnparsed(e)
@@ -459,7 +466,7 @@ func (c *Client) recordFrame(e *trace.Event, conn *Conn) {
 	}
 }
 
-// ruleFor returns the rule that says how to handle the frame in e.
+// ruleFor returns the rule that specifies how to handle the frame in e.
 func ruleFor(e *trace.Event) rule.Invariant {
 	switch {
 	case IsResult(e.Frame):
@@ -497,7 +504,7 @@ func (c *Client) recordFatal(e *trace.Event, conn *Conn) {
 	c.words = append(c.words, e.Word...)
 }
 
-// recordGrantReply records what the reply in e says about a grant, if it is an A, R or N.
+// recordGrantReply updates a grant's record if e is a "granted", "released" or "not-found" reply.
 func (c *Client) recordGrantReply(e *trace.Event, conn *Conn) {
 	g := c.grants.Find(ReleaseOf(e))
 	if e.Frame == wire.OpGranted {
@@ -511,14 +518,14 @@ func (c *Client) recordGrantReply(e *trace.Event, conn *Conn) {
 	}
 }
 
-// recordAnswer forgets req, which the frame in e answers, and gives the reply to the calls that wait for it.
+// recordAnswer removes req, which e answers, and records the reply in every call waiting for it.
 func (c *Client) recordAnswer(e *trace.Event, conn *Conn, req *Request) {
 	rules := c.replyRules(e, req)
 	c.Input.Rules = rules
 	conn.Greeted, conn.Admitted = true, true
 	conn.Proven = conn.Proven || IsResult(e.Frame) && !req.IsLeaderCheck() && !conn.SawFatal()
 	conn.HeardAt = c.Now()
-	if !req.Sent { // The reply proves it.
+	if !req.Sent { // A reply proves that the request was sent.
 		c.recordSent(req)
 	}
 	if e.Frame == wire.OpGranted && !req.Abandoned {
@@ -544,7 +551,7 @@ func (c *Client) recordAnswer(e *trace.Event, conn *Conn, req *Request) {
 	}
 }
 
-// replyRules returns the rules that require the reply in e to complete the call of req.
+// replyRules returns the rules that require the client to complete req's call with the reply in e.
 func (c *Client) replyRules(e *trace.Event, req *Request) rule.Set {
 	rules := ruleFor(e).Set()
 	if !IsResult(e.Frame) {
@@ -565,8 +572,8 @@ func (c *Client) replyRules(e *trace.Event, req *Request) rule.Set {
 	return rules
 }
 
-// MostSpecific returns the rule to blame if the client neglects what several rules require. For example, a B that it
-// ignores breaks both match and busy, and is reported under busy.
+// MostSpecific chooses which rule to report when one mistake violates several. For example, ignoring a "busy" reply
+// violates both rule match and rule busy, and is reported under busy.
 func MostSpecific(rules rule.Set) rule.Invariant {
 	for _, i := range [...]rule.Invariant{rule.RegisterFirst, rule.Busy, rule.Values, rule.NoFIFO} {
 		if rules.Has(i) {
@@ -579,18 +586,20 @@ func MostSpecific(rules rule.Set) rule.Invariant {
 	return rule.Match
 }
 
-// isSending reports whether the client may still be inside the function that writes req. If it registers its waiters
-// only after that function, it misses a reply that comes now.
+// isSending reports whether the client may still be inside the function that writes req. A client that registers its
+// waiter only after that function returns would miss a reply arriving now.
 func (c *Client) isSending(req *Request) bool {
 	if c.Traits.Sockets {
-		// A real process leaves the system call as soon as its socket has the bytes, whenever the simulator ends the
-		// write. It is still inside only if a thread is preempted, and no running time has passed since the write.
+		// In a real process, the system call returns as soon as the socket buffers the bytes, regardless of when the
+		// simulated write ends. The process can still be in the call only if a thread is preempted and no running time
+		// has passed since the write.
 		return c.Highest < c.resumes && req.WrittenAt.Running == c.Running
 	}
 	return !req.Sent
 }
 
-// recordDown records that either side has closed conn, in e. The connection is kept until it has ended.
+// recordDown records that the client or its peer closed conn. The connection stays in c.Conns until its ConnEnded
+// event.
 func (c *Client) recordDown(e *trace.Event, conn *Conn) {
 	if conn.Down {
 		return
@@ -609,7 +618,7 @@ func (c *Client) recordDown(e *trace.Event, conn *Conn) {
 	}
 }
 
-// recordEnd forgets a connection and its requests.
+// recordEnd removes a connection and its requests.
 func (c *Client) recordEnd(e *trace.Event, conn *Conn) {
 	id := conn.ID
 	for i := range c.Calls {

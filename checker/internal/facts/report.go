@@ -8,34 +8,34 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file has the facts that no check reads. They only serve the report of a violation, and its reader, who has to
-// find the cause. So each sentence says what the trace has shown, and none says why.
+// This file tracks facts that are used only in violation reports, to help the reader find the cause. The text it
+// produces states what the trace shows and never speculates about why.
 
-// triesMax is how many connections that are down a client remembers.
+// maxAttempts is the number of past connections remembered for each client.
 const triesMax = 64
 
-// A try is what has become of one dial.
+// An attempt records the outcome of one dial.
 type try struct {
 	conn     trace.ConnID
 	dialedAt trace.Time // on the simulator's clock, like downAt
 	downAt   trace.Time // Never while the connection is up
 	fate
 
-	cutReply bool // it has delivered the start of a frame, and not its end
-	cutWrite bool // its latest write was pending, short, or ended inside a frame
+	cutReply bool // the connection delivered only part of its last frame
+	cutWrite bool // the last write was pending, short, or ended partway through a frame
 }
 
-// A fate is where a try has gone, how far it has got, and how it has ended. A report groups the tries by their fate.
+// A fate describes a connection attempt's target, progress and ending. Reports group attempts with the same fate.
 type fate struct {
 	node    int16
 	reached milestone
 	end     trace.Kind // ConnClosed or ConnEnded, whichever came first, or Nothing
 
-	// These describe its first fatal frame.
+	// These fields describe the connection's first fatal frame.
 	sawFatal bool
 	frame    wire.Op
 	code     string // see ErrorCode
-	named    int16  // the node that an M names, or trace.None
+	named    int16  // the node named by a "moved" frame, or trace.None
 }
 
 // A milestone is the furthest point that a connection has reached.
@@ -45,21 +45,21 @@ const (
 	dialed milestone = iota
 	opened
 	challenged
-	admitted // it has answered the leader check, and no other request was written
-	used     // it has had a reply, and a request was written
+	admitted // the node answered the leader check, but no other request was written
+	used     // the node replied, and a request other than a leader check was written
 	proven
 )
 
 var milestoneTexts = [...]string{
 	dialed:     "before it opened",
-	opened:     "before the challenge came",
+	opened:     "before the challenge arrived",
 	challenged: "after the challenge, with no reply",
-	admitted:   "after the reply to the leader check, with no request written",
-	used:       "after a request was written, with no result for any",
-	proven:     "after the result of a request",
+	admitted:   "after the leader check was answered, with no request written",
+	used:       "after a request was written, with no result received",
+	proven:     "after a request completed",
 }
 
-// tryOf returns the try of conn so far.
+// attemptOf summarizes conn's progress so far.
 func (c *Client) tryOf(conn *Conn) try {
 	t := try{
 		conn: conn.ID, dialedAt: conn.Dial.at, downAt: trace.Never, fate: fate{node: conn.Node},
@@ -81,12 +81,12 @@ func (c *Client) tryOf(conn *Conn) try {
 	if conn.SawFatal() {
 		e := trace.Event{Frame: conn.Fatal.Frame, Word: c.words[conn.fatalWord[0]:conn.fatalWord[1]]}
 		t.sawFatal, t.frame, t.code, t.named = true, e.Frame, ErrorCode(&e), c.NodeNamedBy(&e)
-		t.reached = max(t.reached, challenged) // The frame may have come in place of the challenge.
+		t.reached = max(t.reached, challenged) // The fatal frame may have arrived instead of the challenge.
 	}
 	return t
 }
 
-// recordTry remembers conn, which goes down in e.
+// recordAttempt adds conn, which goes down in e, to the list of past connections.
 func (c *Client) recordTry(e *trace.Event, conn *Conn) {
 	t := c.tryOf(conn)
 	t.end, t.downAt = e.Kind, e.At
@@ -96,7 +96,7 @@ func (c *Client) recordTry(e *trace.Event, conn *Conn) {
 	c.tries = append(c.tries, t)
 }
 
-// String says how a try has ended, or how far it has got.
+// String describes how the attempt ended, or its progress if the connection is still up.
 func (f fate) String() string {
 	var when string
 	switch {
@@ -107,14 +107,14 @@ func (f fate) String() string {
 	case f.frame == wire.OpMoved && f.named != trace.None:
 		when = fmt.Sprintf("after %q, which named node %d", f.frame, f.named)
 	case f.frame == wire.OpMoved:
-		when = fmt.Sprintf("after %q, which named no configured address", f.frame)
+		when = fmt.Sprintf("after %q, which named an unconfigured address", f.frame)
 	case f.frame == wire.OpNone:
 		when = "after a malformed frame"
 	default:
 		when = fmt.Sprintf("after an unexpected %q", f.frame)
 	}
 	if f.sawFatal && f.reached >= admitted {
-		when += "; that frame came " + milestoneTexts[f.reached]
+		when += "; that frame arrived " + milestoneTexts[f.reached]
 	}
 
 	switch {
@@ -127,30 +127,31 @@ func (f fate) String() string {
 	case f.reached == dialed:
 		return "not open yet"
 	case f.reached == opened:
-		return "still up, and no challenge has come"
+		return "still up, waiting for the challenge"
 	}
 	return "still up " + when
 }
 
-// DescribeDials returns the lines for a report of a lack of progress: which node leads, which nodes the client has
-// dialed since the leader or the health of the cluster last changed, and how each try has ended. e is the current
-// event, whose connection counts as down if e ends it. It may be nil.
+// DescribeDials returns report lines that help explain a lack of progress. They name the leader and list the client's
+// connection attempts since the last change in leader or cluster health.
+//
+// e is the current event, or nil. If e closes or ends a connection, that connection is reported as down.
 func (c *Client) DescribeDials(e *trace.Event) []string {
 	leader, since := c.Server.Leader(), c.Health.changedAt
-	if len(c.tries) == triesMax { // Earlier ones may be forgotten.
+	if len(c.tries) == triesMax { // Older attempts may have been discarded.
 		since = max(since, c.tries[0].dialedAt)
 	}
 	tries := c.triesSince(since, e)
 
-	heading := fmt.Sprintf("node %d leads", leader)
+	heading := fmt.Sprintf("node %d is the leader", leader)
 	if leader == trace.None {
-		heading = "no node leads"
+		heading = "there is no leader"
 	}
-	heading += fmt.Sprintf("; the connections of client %d since %s s:", c.Index, trace.Seconds(since))
+	heading += fmt.Sprintf("; client %d's connections since %s s:", c.Index, trace.Seconds(since))
 	lines := append([]string{heading}, c.describeTries(tries)...)
 
-	// A client may have given up for good, long before, on all nodes or on the one that leads now. So the report has
-	// the end of the connections that may have made it do so.
+	// The client may have permanently given up on the current leader, or on all nodes, before the reported period.
+	// Include the older connections that could have caused it to give up.
 	toLeader := func(t try) bool { return t.node == leader }
 	earlier := []*try{c.latestTry(func(t try) bool { return t.code != "" })}
 	switch {
@@ -170,13 +171,13 @@ func (c *Client) DescribeDials(e *trace.Event) []string {
 
 	leftEarly := func(t try) bool { return toLeader(t) && t.end == trace.ConnClosed && t.reached == opened }
 	if slices.ContainsFunc(tries, leftEarly) {
-		lines = append(lines, fmt.Sprintf("the client must get through to a leader that takes up to %s to send its "+
-			"challenge (its bound slow-leader)", trace.Span(c.Traits.SlowLeader)))
+		lines = append(lines, fmt.Sprintf("the client must tolerate a leader that takes up to %s to send its "+
+			"challenge (the slow-leader bound)", trace.Span(c.Traits.SlowLeader)))
 	}
 	return lines
 }
 
-// latestTry returns the latest connection that is down and for which matches is true, or nil.
+// latestAttempt returns the most recent finished attempt that satisfies matches, or nil.
 func (c *Client) latestTry(matches func(try) bool) *try {
 	for i, t := range slices.Backward(c.tries) {
 		if matches(t) {
@@ -186,7 +187,7 @@ func (c *Client) latestTry(matches func(try) bool) *try {
 	return nil
 }
 
-// triesSince returns the tries that were not over before the given time, including the connections that are still up.
+// attemptsSince returns the attempts that ended at or after since, plus the connections that are still up.
 func (c *Client) triesSince(since trace.Time, e *trace.Event) []try {
 	tries := slices.DeleteFunc(slices.Clone(c.tries), func(t try) bool { return t.downAt < since })
 	for i := range c.Conns {
@@ -203,7 +204,7 @@ func (c *Client) triesSince(since trace.Time, e *trace.Event) []try {
 	return tries
 }
 
-// describeTries returns a line for each fate among tries, ordered by node.
+// describeAttempts groups attempts by fate and returns one line per group, sorted by node.
 func (c *Client) describeTries(tries []try) (lines []string) {
 	type group struct {
 		fate
@@ -224,7 +225,7 @@ func (c *Client) describeTries(tries []try) (lines []string) {
 	slices.SortStableFunc(groups, func(a, b group) int { return int(a.node - b.node) })
 	for _, g := range groups {
 		line := fmt.Sprintf("  %d to %s: %v", g.count, c.targetText(g.node), g.fate)
-		if g.end == trace.ConnClosed && !g.sawFatal { // The time shows which limit of the client has passed.
+		if g.end == trace.ConnClosed && !g.sawFatal { // The duration helps identify which client timeout fired.
 			line += ", at most " + trace.Span(g.longest) + " after the dial"
 		}
 		lines = append(lines, line)
@@ -232,7 +233,7 @@ func (c *Client) describeTries(tries []try) (lines []string) {
 	return lines
 }
 
-// targetText is like nodeText, and says if the node leads at present.
+// targetText is like nodeText, but also marks the current leader.
 func (c *Client) targetText(node int16) string {
 	if node != trace.None && node == c.Server.Leader() {
 		return nodeText(node) + " (the leader)"
@@ -243,16 +244,17 @@ func (c *Client) targetText(node int16) string {
 // nodeText names the target of a dial.
 func nodeText(node int16) string {
 	if node == trace.None {
-		return "an address that is not configured"
+		return "an unconfigured address"
 	}
 	return fmt.Sprint("node ", node)
 }
 
-// ConnText names a connection as traces do.
+// ConnText returns a connection's name as it appears in traces.
 func ConnText(id trace.ConnID) string { return "connection " + trace.NumberText(uint64(id)) }
 
-// DescribeClose returns a line on the times that a client's limits count from, if e, the current event, closes a
-// connection. Otherwise it returns nothing. request is the write of the request that the line names, or nil.
+// DescribeClose returns a report line giving the ages of the connection closed by e and of its oldest unanswered
+// request, for comparison with the client's timeouts. It also returns the event that wrote that request, if any. Both
+// results are nil unless e, the current event, closes a connection.
 func (c *Client) DescribeClose(e *trace.Event) (lines []string, request *trace.Event) {
 	if e.Kind != trace.ConnClosed || c.Conn == nil {
 		return nil, nil
@@ -260,25 +262,26 @@ func (c *Client) DescribeClose(e *trace.Event) (lines []string, request *trace.E
 	line := fmt.Sprintf("the connection was dialed %s ago", trace.Span(e.At-c.Conn.Dial.at))
 	if oldest := First(c.Requests, func(req *Request) bool { return req.Conn == e.Conn }); oldest != nil {
 		request = c.EventOf(&oldest.Frame)
-		line += fmt.Sprintf("; its oldest request without a reply, %q, was written %s ago, in step %d",
+		line += fmt.Sprintf("; its oldest unanswered request, %q, was written %s ago, in step %d",
 			request.Label(), trace.Span(e.At-request.At), request.Step)
 	}
 	return []string{line}, request
 }
 
-// DescribeSplit returns a line if e, the current event, writes a frame that began in an earlier write. Otherwise it
-// returns nothing.
+// DescribeSplit returns a report line if the current event e completes a frame that began in an earlier write.
+// Otherwise it returns nil.
 func (c *Client) DescribeSplit(e *trace.Event) []string {
 	conn := c.FindConn(e.Conn)
 	if e.Kind != trace.FrameWritten || conn == nil || e.Offset >= conn.accepted {
 		return nil
 	}
-	return []string{fmt.Sprintf("this frame is not all from one write: the transport had accepted the first %d of its "+
+	return []string{fmt.Sprintf("this frame spans several writes: the transport had accepted the first %d of its "+
 		"bytes by step %d", conn.accepted-e.Offset, conn.acceptedIn)}
 }
 
-// DescribeCutOff returns lines on the latest earlier connections that were cut off in the middle of a frame or a write,
-// if the one with the given ID is in its handshake. Bytes that are left over from those would spoil the handshake.
+// DescribeCutOff returns report lines about the last connections that went down partway through a frame or write,
+// because bytes left over from them could corrupt a later handshake. It returns nil unless connection id is in its
+// handshake.
 func (c *Client) DescribeCutOff(id trace.ConnID) (lines []string) {
 	if conn := c.FindConn(id); conn == nil || !conn.Open || conn.Greeted {
 		return nil
@@ -294,7 +297,7 @@ func (c *Client) DescribeCutOff(id trace.ConnID) (lines []string) {
 	return lines
 }
 
-// LastAdmitted returns the latest connection that has had a reply and is down, or 0 if the client remembers none.
+// LastAdmitted returns the most recent past connection that received a reply, or 0 if none is on record.
 func (c *Client) LastAdmitted() trace.ConnID {
 	if t := c.latestTry(func(t try) bool { return t.reached >= admitted }); t != nil {
 		return t.conn

@@ -7,7 +7,7 @@ import (
 	"ticketing/model/trace"
 )
 
-// CopyFrom makes c equal to src. It keeps its memory, and its Config, Server and Index.
+// CopyFrom copies src into c, reusing c's buffers. It leaves Config, Server and Index unchanged.
 func (c *Client) CopyFrom(src *Client) {
 	old := *c
 	*c = *src
@@ -23,22 +23,23 @@ func (c *Client) CopyFrom(src *Client) {
 	c.words = append(old.words[:0], src.words...)
 }
 
-// An Encoder builds the canonical encoding of the facts about a client, and of the checks on it, between two steps. The
-// model checker merges states whose encodings are equal. Its clients have no slack and are never woken late, so only
-// the running time is encoded.
+// An Encoder builds a canonical encoding of a client's facts and check state between steps. The model checker merges
+// states with equal encodings. Only running time is encoded, because model-checked clients have no slack and never wake
+// late.
 type Encoder struct {
 	*Client
 	Dst []byte
 
-	present trace.Time // the running time of the encoding; the clock stands at the client's latest event
+	present trace.Time // current running time; Clock.Running only reflects the client's last event
 }
 
-// Encoder returns an encoder that appends to dst. reading is what the client's clock shows at present.
+// Encoder returns an encoder that appends to dst. reading is the current time on the client's clock.
 func (c *Client) Encoder(reading trace.Time, dst []byte) Encoder {
 	return Encoder{Client: c, Dst: dst, present: c.Running + c.sleptUntil(reading)}
 }
 
-// Facts encodes the facts. A moment is encoded as long as what it belongs to lasts, whichever check reads it.
+// Facts encodes the client's facts. It includes the timestamps of everything still in progress, regardless of which
+// checks use them.
 func (e *Encoder) Facts() {
 	e.Uints(uint64(len(e.Calls)), uint64(len(e.Conns)), uint64(len(e.Requests)), uint64(len(e.owners)),
 		uint64(len(e.grants)), e.HighestToken, uint64(e.MostConns))
@@ -80,7 +81,8 @@ func (e *Encoder) call(call *Call) {
 	e.Name(call.Name)
 	e.ConnID(call.Conn)
 	e.Uints(uint64(call.Op), uint64(call.Stage), uint64(call.Wait), uint64(call.Lease), uint64(call.Recovery),
-		uint64(call.WireWait), uint64(call.Tries), uint64(call.ReplyRules), uint64(call.Reply.Frame), call.Reply.Token)
+		uint64(call.WireWait), uint64(call.Tries), uint64(call.ReplyRules),
+		uint64(call.Reply.Frame), call.Reply.Token)
 	e.Flags(call.Sent, call.Lost, call.Cancelled, call.Repeated, call.overlaps, call.Tainted)
 	e.Flags(call.AfterFatal, call.forged, e.Shutdown.Called && e.Precedes(e.Shutdown.CalledAt, call.Start))
 	e.Moment(call.Start)
@@ -105,7 +107,7 @@ func (e *Encoder) conn(conn *Conn) {
 	}
 }
 
-// Moment encodes how long ago m was, or how far it is ahead.
+// Moment encodes m relative to the current time.
 func (e *Encoder) Moment(m Moment) {
 	if m.Running >= forever {
 		e.Uints(0)
@@ -115,13 +117,14 @@ func (e *Encoder) Moment(m Moment) {
 	e.Dst = binary.AppendVarint(e.Dst, int64(e.present-m.Running))
 }
 
-// Timer encodes the time that remains until span has passed after m. Unlike an age, that stops changing.
+// Timer encodes the time remaining on a timer of duration span started at m. The value stays at zero once the timer
+// expires, so states that differ only in how long ago it expired can be merged.
 func (e *Encoder) Timer(m Moment, span trace.Time) {
 	e.Uints(uint64(max(0, m.Running+span+2*Resolution-e.present)))
 }
 
-// ConnID encodes a connection by its position, or as none or ended. Its ID would tell apart states that differ only in
-// how often the client has dialed before.
+// ConnID encodes a connection as its index in Conns, with special values for "none" and "ended". Encoding the ID itself
+// would distinguish states that differ only in the number of earlier dials.
 func (e *Encoder) ConnID(id trace.ConnID) {
 	if id == 0 {
 		e.Uints(0)
@@ -130,7 +133,7 @@ func (e *Encoder) ConnID(id trace.ConnID) {
 	e.Uints(uint64(2 + slices.IndexFunc(e.Conns, func(conn Conn) bool { return conn.ID == id })))
 }
 
-// Name encodes n.
+// MatchKey encodes n.
 func (e *Encoder) Name(n Name) {
 	e.Flags(n.Release)
 	e.Uints(n.ID, uint64(n.Key))

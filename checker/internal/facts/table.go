@@ -2,9 +2,11 @@ package facts
 
 import "slices"
 
-// A Table maps names to values. It is a slice that is sorted by ID and then by key, so unlike a map it has an order and
-// is cheap to copy. It holds what a rule must remember for a whole run, which is why it uses binary search. The IDs are
-// mostly tokens or owners, which tend to rise during a run, so most entries are added at the end.
+// A Table maps match keys to values. It is a slice sorted by ID and then by lock key, so unlike a map it is ordered and
+// cheap to copy.
+//
+// Lookups use binary search because a table can grow for a whole run. Most insertions are appends, since the IDs are
+// usually tokens or owners, which tend to increase.
 type Table[V any] []Entry[V]
 
 // An Entry is a row of a Table.
@@ -13,7 +15,7 @@ type Entry[V any] struct {
 	Value V
 }
 
-// search returns the index at which what is in the table, or would be inserted.
+// search returns the index of key in the table, or the index where it would be inserted.
 func (t Table[V]) search(what Name) int {
 	low, high := 0, len(t)
 	for low < high {
@@ -27,7 +29,7 @@ func (t Table[V]) search(what Name) int {
 	return low
 }
 
-// Find returns a pointer to the value of a name, or nil. The pointer is valid until the next Add.
+// Find returns a pointer to the value for key, or nil. The pointer is valid until the next Add or Delete.
 func (t Table[V]) Find(what Name) *V {
 	if i := t.search(what); i < len(t) && t[i].Name == what {
 		return &t[i].Value
@@ -35,7 +37,7 @@ func (t Table[V]) Find(what Name) *V {
 	return nil
 }
 
-// Add is like Find, but adds a zero value if there is none.
+// Add is like Find, but inserts a zero value if key is missing.
 func (t *Table[V]) Add(what Name) *V {
 	i := t.search(what)
 	if i == len(*t) || (*t)[i].Name != what {
@@ -44,14 +46,14 @@ func (t *Table[V]) Add(what Name) *V {
 	return &(*t)[i].Value
 }
 
-// Delete removes a name, if the table has it.
+// Delete removes the entry for key, if any.
 func (t *Table[V]) Delete(what Name) {
 	if i := t.search(what); i < len(*t) && (*t)[i].Name == what {
 		*t = slices.Delete(*t, i, i+1)
 	}
 }
 
-// Remove returns list without the element that element points to.
+// Remove deletes element, which must point into list, and returns the shortened list.
 func Remove[E any](list []E, element *E) []E {
 	i := 0
 	for &list[i] != element {
@@ -60,7 +62,8 @@ func Remove[E any](list []E, element *E) []E {
 	return slices.Delete(list, i, i+1)
 }
 
-// First returns the first element of list that fits, or nil. Unlike slices.IndexFunc it copies no element.
+// First returns a pointer to the first matching element of list, or nil. Unlike slices.IndexFunc, it does not copy the
+// elements.
 func First[E any](list []E, fits func(*E) bool) *E {
 	for i := range list {
 		if fits(&list[i]) {

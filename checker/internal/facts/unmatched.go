@@ -6,9 +6,11 @@ import (
 	"ticketing/model/trace"
 )
 
-// An unmatchedReply is one that matched no request when it was delivered. A client with slack may match it all the
-// same, with a request that it has registered but not yet written. The trace has then given up the connection and the
-// client has not, so the connection is tainted as soon as that shows, or if it could never show.
+// An unmatchedReply is a reply that matched no written request when it arrived.
+//
+// A client with slack may still match it to a request that is registered but not yet written. The checker would then
+// expect the connection to close, while the client sees nothing wrong. To avoid a false alarm, the connection is
+// tainted as soon as the trace reveals such a match, or immediately if a match would leave no evidence.
 type unmatchedReply struct {
 	Name
 	reply Mark
@@ -22,18 +24,18 @@ func (c *Client) recordUnmatched(e *trace.Event) {
 	name := NameOf(e)
 	c.unmatched = append(c.unmatched, unmatchedReply{Name: name, reply: MarkOf(e)})
 
-	// The client may mistake it for the reply to a release that no caller waits for. It then never writes the release,
-	// and no call returns, so nothing would show.
+	// The client may mistake this reply for the result of a background release it has not written yet. It would then
+	// skip the write, and since no caller is waiting, the trace would show no sign of the match.
 	g := c.GrantOf(name)
 	if name.Release && (g.Orphaned || g.ReleaseCalled && !g.Released && !g.NotFound) {
 		c.taintConn(e.Conn)
 	}
 }
 
-// MayTakeUnmatched reports whether the call that returns in e may have its result from an unmatched reply.
+// MayTakeUnmatched reports whether the result returned in e may have come from an unmatched reply.
 func (c *Client) MayTakeUnmatched(e *trace.Event) bool { return c.unmatchedFor(e) != nil }
 
-// unmatchedFor returns the unmatched reply from which the call that returns in e may have its result, or nil.
+// unmatchedFor returns an unmatched reply that could explain the result returned in e, or nil.
 func (c *Client) unmatchedFor(e *trace.Event) *unmatchedReply {
 	call := c.Call
 	if len(c.unmatched) == 0 || call.Reply.Carries(e) {
@@ -43,14 +45,13 @@ func (c *Client) unmatchedFor(e *trace.Event) *unmatchedReply {
 		if !s.reply.Carries(e) {
 			return false
 		}
-		// The trace shows the owner of an acquire only when it is written. Until then, it may be any unused owner.
+		// An acquire's owner ID is unknown until its request is written, so any unused ID could match.
 		_, ownerUsed := c.OwnerOf(s.ID)
 		return s.Name == call.Name || !call.Release && call.Conn == 0 && s.Key == call.Key && !ownerUsed
 	})
 }
 
-// recordUnmatchedClaimed taints the connection of req, which is being written, if an unmatched reply on it has the same
-// name.
+// recordUnmatchedClaimed taints req's connection if a reply matching req arrived on it before req was written.
 func (c *Client) recordUnmatchedClaimed(req *Request) {
 	claimed := func(s *unmatchedReply) bool { return s.Name == req.Name && s.reply.Conn == req.Conn }
 	if First(c.unmatched, claimed) != nil {
@@ -58,7 +59,7 @@ func (c *Client) recordUnmatchedClaimed(req *Request) {
 	}
 }
 
-// forgetUnmatched forgets the unmatched replies of connections whose end the client has noticed.
+// forgetUnmatched discards unmatched replies once the client has had time to notice that their connection ended.
 func (c *Client) forgetUnmatched() {
 	if len(c.unmatched) > 0 && c.HasReacted(c.EndedAt) {
 		ended := func(s unmatchedReply) bool { return c.FindConn(s.reply.Conn) == nil }
@@ -66,7 +67,7 @@ func (c *Client) forgetUnmatched() {
 	}
 }
 
-// taintConn taints a connection and the calls on it.
+// taintConn excludes a connection and its calls from further checking.
 func (c *Client) taintConn(id trace.ConnID) {
 	if conn := c.FindConn(id); conn != nil {
 		conn.Tainted = true

@@ -6,23 +6,23 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file has all that differs on wire 0.4. There, a request and its reply have an ID, and a reply names no key.
-// Three further frames answer a single request without a result, and leave the connection open. Of these
-// error replies, M and E say that the request was not executed, and I says that the server cannot tell.
+// This file handles the differences in wire 0.4, where replies are matched to requests by ID and do not include the
+// key. Wire 0.4 also has three error replies, which fail a single request and leave the connection open: "moved" and
+// "error" mean the request was not executed, and "indeterminate" means the server does not know.
 
-// isByID reports whether the reply in e finds its request by an ID, and not by its name.
+// isByID reports whether the frame in e is matched by request ID rather than by MatchKey.
 func isByID(e *trace.Event) bool { return e.ID != 0 }
 
-// requestWithID returns the request that has the ID of the frame in e on the same connection, or nil.
+// requestWithID returns the request with e's connection and request ID, or nil.
 func (c *Client) requestWithID(e *trace.Event) *Request {
 	return First(c.Requests, func(req *Request) bool { return req.Conn == e.Conn && req.wireID == e.ID })
 }
 
-// ReusesID reports whether the request that is being written in e has the ID of one that still awaits its reply.
+// ReusesID reports whether the request written in e reuses the ID of an unanswered request.
 func (c *Client) ReusesID(e *trace.Event) bool { return isByID(e) && c.requestWithID(e) != nil }
 
-// greetsByWriting reports whether the client is done with a handshake once it has written its digest. On wire 0.4 it
-// waits for the node's verdict.
+// greetsByWriting reports whether writing the digest completes the client's handshake. On wire 0.4, the client must
+// also wait for the node to accept the digest.
 func (c *Client) greetsByWriting() bool { return c.Traits.Wire == trace.Wire03 }
 
 // acceptsSecret reports whether the frame in e ends a handshake by accepting the client's digest.
@@ -31,32 +31,35 @@ func acceptsSecret(e *trace.Event) bool { return e.Frame == wire.OpAccepted }
 // refusesSecret reports whether the frame in e ends a handshake by refusing the client's digest.
 func refusesSecret(e *trace.Event) bool { return e.Frame == wire.OpRefused }
 
-// leavesInDoubt reports whether the frame in e is an I: the server cannot tell if it has executed the request.
+// leavesInDoubt reports whether e is an "indeterminate" reply, meaning the server does not know whether it executed the
+// request.
 func leavesInDoubt(e *trace.Event) bool { return e.Frame == wire.OpIndeterminate }
 
-// HasTryLock reports whether a wait of 0 in a request means not to wait at all. On wire 0.3 it means to wait forever.
+// HasTryLock reports whether a wait of 0 means "do not wait". On wire 0.3 it means "wait forever".
 func (c *Client) HasTryLock() bool { return c.Traits.Wire == trace.Wire04 }
 
-// HasTextFrames reports whether the digest and the requests have the format that package wire03 parses.
+// HasTextFrames reports whether package wire03 can parse the client's digest and requests.
 func (c *Client) HasTextFrames() bool { return c.Traits.Wire == trace.Wire03 }
 
-// recordErrorReply corrects the facts about call, whose reply has just been recorded, if that is an error reply.
+// recordErrorReply adjusts call's state when the reply just recorded is an error rather than a result.
 func recordErrorReply(call *Call) {
 	if call.wasRejected() {
 		call.Sent = call.SentBefore
 	}
-	// An acquire has to end after an I or an unknown error. Any other call may go on to its next try.
+	// An acquire must return after an "indeterminate" reply or an unknown error. In all other cases the client may
+	// retry.
 	if call.Release || call.ReplyRules.Has(rule.Moved) || call.ReplyRules.Has(rule.Backoff) {
 		call.Stage = Queued
 	}
 }
 
-// wasRejected reports whether the latest request of call is known not to have been executed.
+// wasRejected reports whether the server rejected call's latest request without executing it.
 func (call *Call) wasRejected() bool {
 	return call.Reply.Frame == wire.OpMoved || call.Reply.Frame == wire.OpError
 }
 
-// RejectionsInARow returns how often in a row call has been rejected and sent again without a pause, if it is sent now.
+// RejectionsInARow returns how many consecutive times call was rejected and retried without a pause, assuming it is
+// retried now.
 func (c *Client) RejectionsInARow(call *Call) uint8 {
 	if !call.wasRejected() || c.Highest > call.ChangedAt.Reading {
 		return 0
@@ -64,5 +67,5 @@ func (c *Client) RejectionsInARow(call *Call) uint8 {
 	return call.Rejections + 1
 }
 
-// HasErrorReplies reports whether a node can end a request without a result, and keep the connection.
+// HasErrorReplies reports whether a node can fail a single request while keeping the connection open.
 func (c *Client) HasErrorReplies() bool { return c.Traits.Wire == trace.Wire04 }

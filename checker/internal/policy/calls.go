@@ -8,24 +8,24 @@ import (
 	"ticketing/model/wire03"
 )
 
-// This file has the limits of a call (rule deadline), and the wait that it asks for (rule seconds).
+// This file checks each call's time limits (rule deadline) and the wait sent to the server (rule seconds).
 
-// checkCallLimits reports each call that has outlasted a limit of the core.
+// checkCallLimits reports calls that have exceeded one of the core's time limits.
 func checkCallLimits(v View) {
 	for i := range v.Calls {
 		call := &v.Calls[i]
 		if what, limit := passedLimit(v, call); what != "" && !call.Tainted && !awaitsWriteEnd(v, call) {
 			v.Omit(rule.Deadline, v.EventOf(&call.Called), call.Called,
-				"the call does not return by %s, which is %s after it began", what, trace.Span(max(0, limit)))
+				"the call did not return within %s (%s from the start of the call)", what, trace.Span(max(0, limit)))
 		}
 	}
 }
 
-// passedLimit names a limit that call has outlasted, and returns it as a time from the start of the call. The name is
-// empty if there is none.
+// passedLimit returns the description and duration of a time limit that call has exceeded, measured from the start of
+// the call. The description is empty if call is within its limits.
 func passedLimit(v View, call *facts.Call) (what string, limit trace.Time) {
 	if !v.HasPassed(call.Start, min(v.Grace, v.ConnectTimeout)) {
-		return "", 0 // This is the usual case, and no limit is shorter.
+		return "", 0 // Fast path: not even the shortest limit has passed.
 	}
 	search := searchLimit(v, call, facts.CeilSeconds(call.Wait))
 	grace := graceAfter(v, call.WireWait)
@@ -39,21 +39,21 @@ func passedLimit(v View, call *facts.Call) (what string, limit trace.Time) {
 	case call.Stage == facts.Awaiting && v.HasPassed(call.ReplyDue, grace):
 		return "its limit for the reply", call.ReplyDue.Reading + grace - call.Start.Reading
 	default:
-		// The time for finding a connection counts toward the wait, so the server gets only the rest. That is rounded
-		// up to whole seconds, and is at least one.
-		what, limit = "its limit for the whole wait, which counts from the call", search+trace.Second+grace
+		// Time spent finding a connection is deducted from the wait sent to the server. The remainder is rounded up to
+		// whole seconds, with a minimum of one, so allow an extra second.
+		what, limit = "its limit for the whole wait", search+trace.Second+grace
 		if call.Stage == facts.Writing {
 			limit += v.ReplyStallMax
 		}
 	}
-	// Two timers may run in sequence, and each may be off.
+	// Two timers may run in sequence, so allow for a second rounding error.
 	if !v.HasPassed(call.Start, limit+facts.Resolution) {
 		return "", 0
 	}
 	return what, limit
 }
 
-// searchLimit returns for how long call looks for a connection, if its wait is the given one.
+// searchLimit returns how long call may spend finding a connection, given its wait.
 func searchLimit(v View, call *facts.Call, wait trace.Time) trace.Time {
 	if call.Release {
 		return v.ConnectTimeout
@@ -61,37 +61,38 @@ func searchLimit(v View, call *facts.Call, wait trace.Time) trace.Time {
 	return max(wait, v.ConnectTimeout)
 }
 
-// awaitsWriteEnd reports whether the request of call may be in a write that is still pending on a closed connection.
-// Only the end of that write tells the core whether the request was sent.
+// awaitsWriteEnd reports whether call's request may be part of a pending write on a closed connection. The core cannot
+// know whether the request was sent until that write returns.
 func awaitsWriteEnd(v View, call *facts.Call) bool {
 	return facts.First(v.Conns, func(conn *facts.Conn) bool {
 		return conn.Down && conn.Writing && (conn.ID == call.Conn || v.IsShared(call))
 	}) != nil
 }
 
-// mayHaveTimedOut reports whether a timer that ends call may have fired.
+// mayHaveTimedOut reports whether any of call's timeouts may have expired.
 func mayHaveTimedOut(v View, call *facts.Call) bool {
 	if v.MayHavePassed(call.Deadline, 0) || v.MayHavePassed(call.ReplyDue, v.Grace) {
 		return true
 	}
-	// A release that has joined another has the limit of that one, which the trace does not show. A limit ends a call
-	// when its timer fires, or else with the write that was pending then.
+	// A release that joined an earlier one inherits its time limit, which the trace does not show. Accept a timeout
+	// whenever one is possible: when a timer fires, or when a pending write completes.
 	if v.IsShared(call) && (v.IsTimerDue() || v.WroteAt.Step == v.Step) {
 		return true
 	}
-	searches := call.Stage == facts.Queued || call.Release // The limit of a release covers all its tries.
+	searches := call.Stage == facts.Queued || call.Release // A release's limit covers all its attempts.
 	return searches && v.MayHavePassed(call.Start, searchLimit(v, call, call.Wait))
 }
 
-// checkWait requires an acquire frame to have the rest of its caller's wait, rounded up. If the reply to that could
-// come after the caller's deadline, it has the most whole seconds that end one grace period before. It is never 0.
+// checkWait verifies that an acquire frame carries the caller's remaining wait, rounded up to whole seconds. If the
+// reply could then miss the caller's deadline, the wait must instead be the largest number of seconds that ends a grace
+// period before the deadline. The wait is never 0.
 func checkWait(v View) {
 	e, call := v.Event, v.Call
 	if e.Frame != wire.OpAcquire || call == nil || call.Tainted {
 		return
 	}
-	// While its clock is behind, the core takes the highest reading that it has seen for the present. That need not be
-	// the highest in the trace.
+	// After a backward clock jump, the core uses the highest reading it has seen as the current time. That may differ
+	// from the highest reading in the trace, so the expected wait is unknown.
 	if v.Reading < v.Highest {
 		return
 	}
@@ -109,7 +110,7 @@ func checkWait(v View) {
 	}
 }
 
-// waitFor returns the wait in a frame for call, if so much of its wait is left, and the times are off by margin.
+// waitFor returns the wait that call's frame should carry, given the remaining wait (left) and a timing error (margin).
 func waitFor(v View, call *facts.Call, left, margin trace.Time) trace.Time {
 	const secondWithDrift = trace.Second + trace.Second/1000
 	fitting := (call.Deadline.Reading + margin - v.Highest - v.Grace) / secondWithDrift

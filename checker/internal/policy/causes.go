@@ -10,11 +10,10 @@ import (
 	"ticketing/model/wire03"
 )
 
-// This file keeps the core from giving up for no reason (rule causes). A cause is something in the trace that entitles
-// it to fail a call or to close its connection.
+// This file checks that the core fails a call or closes its connection only when the trace shows a valid cause (rule
+// causes).
 
-// checkFailure requires that the call which returns either has a result or has a cause to fail, and that the cause
-// which the core names is true.
+// checkFailure verifies that a failed call had a valid reason to fail, and that the core reported the cause accurately.
 func checkFailure(v View, k *Checks) {
 	e, call := v.Event, v.Call
 	v.Exercise(rule.Causes)
@@ -29,40 +28,40 @@ func checkFailure(v View, k *Checks) {
 	}
 	switch {
 	case e.Cause == trace.CauseFull && !k.room.mayBeFull(call):
-		v.FailAll(rule.OwnCapacity, rule.Causes.Set(), call.Called, "the core has room for the call")
+		v.FailAll(rule.OwnCapacity, rule.Causes.Set(), call.Called, "the core has capacity for the call")
 	case e.Cause == trace.CauseDeadline && !mayHaveTimedOut(v, call):
 		v.FailAll(rule.Causes, rule.Deadline.Set(), call.Called,
-			"neither the caller's deadline nor a limit of the core has passed")
+			"neither the caller's deadline nor any of the core's time limits has passed")
 	case mayFail(v, k):
 	case call.Stage == facts.Answered:
-		v.Fail(rule.Causes, call.Reply, "that ignores %v, and nothing has gone wrong", call.Reply)
+		v.Fail(rule.Causes, call.Reply, "the core ignored %v, although nothing went wrong", call.Reply)
 	case call.Stage == facts.Queued:
-		v.Fail(rule.Causes, call.Called, "nobody has cancelled it, the core has room for it, only %s have passed "+
-			"of the %s for which it waits for a connection, and %d of the %d nodes have refused the secret",
+		v.Fail(rule.Causes, call.Called, "the call was not cancelled, the core has capacity, it waited only %s "+
+			"of the %s allowed for finding a connection, and %d of the %d nodes refused the secret",
 			trace.Span(v.Highest-call.Start.Reading), trace.Span(searchLimit(v, call, call.Wait)),
 			k.refusals.count(), v.Nodes)
 	default:
 		v.Fail(rule.Causes, facts.MarkOfKind(trace.FrameWritten),
-			"nobody has cancelled it, its connection works, and its reply is not overdue")
+			"the call was not cancelled, its connection is up, and its reply is not overdue")
 	}
 	if e.Cause == trace.CauseRefused && k.refusals.count() == 0 {
-		v.Fail(rule.Causes, call.Called, "that is not the cause: no node refuses the secret")
+		v.Fail(rule.Causes, call.Called, "the reported cause is wrong: no node is refusing the secret")
 	}
 }
 
-// mayFail reports whether the call that returns has a cause to end without a result.
+// mayFail reports whether the returning call has a valid reason to end without a result.
 func mayFail(v View, k *Checks) bool {
 	call := v.Call
 	switch conn := v.FindConn(call.Conn); {
 	case call.Cancelled, isEndedByClose(v, call), mayHaveTimedOut(v, call), k.room.mayBeFull(call):
 		return true
 	case call.Stage == facts.Answered:
-		unread := call.Reply.Step < v.Event.Step || call.AfterFatal // A release may be left over from an earlier step.
+		unread := call.Reply.Step < v.Event.Step || call.AfterFatal // A release can outlive an unread reply.
 		return unread || v.IsTimerDue() && k.closeCause.conn == call.Conn
 	case call.Lost:
 		return true
 	case call.Stage == facts.Queued:
-		// A release that has joined a sent one ends with the last try of that.
+		// A release that joined an already sent release fails when that release runs out of attempts.
 		joinedSent := v.IsShared(call) && v.Event.Outcome != trace.NotSent
 		return joinedSent || k.refusals.count() >= min(v.Nodes, len(v.View.Addrs))
 	default:
@@ -70,10 +69,10 @@ func mayFail(v View, k *Checks) bool {
 	}
 }
 
-// refusals has a bit for each node that has refused the secret since any has accepted it (rule wrong-secret).
+// refusals tracks the nodes that have rejected the secret since it was last accepted, as a bitmask (rule wrong-secret).
 type refusals struct {
 	nodes   uint8
-	cleared uint8 `state:"scratch"` // those that a reply has cleared in this step
+	cleared uint8 `state:"scratch"` // the bits cleared by a reply in this step
 }
 
 func (k *refusals) count() int { return bits.OnesCount8(k.nodes) }
@@ -87,7 +86,7 @@ func (k *refusals) observe(v View) {
 		k.cleared |= k.nodes
 		k.nodes = 0
 	case facts.ErrorCode(e) == wire03.CodeAuthFailed:
-		k.nodes |= 1 << max(0, v.Conn.Node) // The node is trace.None after a dial to an address that is not configured.
+		k.nodes |= 1 << max(0, v.Conn.Node) // Node is trace.None if the dialed address is not configured.
 	}
 }
 
@@ -95,14 +94,15 @@ func (k *refusals) endStep() { k.cleared = 0 }
 
 func (k *refusals) encode(e *facts.Encoder) { e.Uints(uint64(k.nodes)) }
 
-// closeCause remembers, for one step, that the core has had a cause to close its connection. The cause may be gone by
-// the time of the close: the reply that was missing may come in the same step, and a cancelled call may return first.
+// closeCause remembers, for one step, that the core had a reason to close its connection. The reason may no longer be
+// visible when the close appears in the trace: the missing reply may arrive in the same step, or the cancelled call may
+// return first.
 type closeCause struct {
-	conn     trace.ConnID // the connection, or 0 if there has been no cause
-	byCaller bool         // a caller has given up a request on it
+	conn     trace.ConnID // the connection the core may close, or 0
+	byCaller bool         // the reason is a caller's cancellation or deadline
 }
 
-// update runs before the checks of an event.
+// update records any new reason to close the connection. It runs before the current event is checked.
 func (k *closeCause) update(v View, l *lane) {
 	if v.BeginsStep {
 		*k = closeCause{}
@@ -122,7 +122,7 @@ func (k *closeCause) updateForTimers(v View, l *lane) {
 	if conn == nil {
 		return
 	}
-	// After its write, the request of a caller whose deadline passes stays on the connection.
+	// A caller's deadline justifies a close only while its request is being written.
 	k.byCaller = conn.Writing && facts.First(v.Calls, func(call *facts.Call) bool {
 		return call.Conn == conn.ID && call.Stage == facts.Writing && v.MayHavePassed(call.Deadline, 0)
 	}) != nil
@@ -131,7 +131,7 @@ func (k *closeCause) updateForTimers(v View, l *lane) {
 	}
 }
 
-// checkClose requires that the core either has a cause to close its connection, or does not need that any more.
+// checkClose verifies that the core either has a reason to close its connection or no longer needs it.
 func checkClose(v View, k *Checks) {
 	conn := v.Conn
 	if !mustRead(v, conn) || conn.Torn || k.closeCause.conn == conn.ID {
@@ -144,9 +144,10 @@ func checkClose(v View, k *Checks) {
 		return
 	}
 
-	const note = "nothing on it has failed, been cancelled, or passed a limit that closes a connection"
+	const note = "nothing on it has failed, been cancelled, or exceeded a connection time limit"
 	if v.Input.Conn == conn.ID {
-		v.Fail(rule.Causes, v.Input.Mark, "%v is no reason to close it, and %s", v.Input.Mark, note)
+		v.Fail(rule.Causes, v.Input.Mark, "%v does not justify closing the connection, and %s",
+			v.Input.Mark, note)
 		return
 	}
 	user := facts.First(v.Calls, func(call *facts.Call) bool { return call.NeedsRequest() || call.WaitsOn(conn.ID) })
@@ -158,7 +159,7 @@ func checkClose(v View, k *Checks) {
 	}
 }
 
-// runningLimits returns the rules whose time limits the core cuts short by closing conn without a cause.
+// runningLimits returns the rules whose time limits the core cuts short by closing conn prematurely.
 func runningLimits(v View, conn *facts.Conn) (rules rule.Set) {
 	if !conn.Admitted || conn.Writing {
 		rules |= rule.Deadline.Set()

@@ -6,10 +6,10 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file has the limits of a connection: for its dial and its writes (rule deadline), for a reply (rule overdue),
-// and for a silence (rule heartbeat). The first leader check is a part of the dial.
+// This file checks a connection's time limits for dials and writes (rule deadline), replies (rule overdue) and silence
+// (rule heartbeat). The first leader check counts as part of the dial.
 
-// checkConnLimits reports what the core should have given up or tested by now.
+// checkConnLimits reports a connection that the core should have closed or probed by now.
 func checkConnLimits(v View) {
 	conn := current(v)
 	if conn == nil || conn.Tainted {
@@ -18,7 +18,7 @@ func checkConnLimits(v View) {
 	switch {
 	case !conn.Admitted:
 		if v.HasPassed(conn.DialedAt, v.DialTimeoutMax) {
-			failKept(v, rule.Deadline, &conn.Dial, "the dial with its handshake and its leader check", v.DialTimeoutMax)
+			failKept(v, rule.Deadline, &conn.Dial, "the dial, handshake and leader check", v.DialTimeoutMax)
 		}
 		return
 	case conn.Writing && v.HasPassed(conn.WriteAt, v.WriteStall):
@@ -30,18 +30,19 @@ func checkConnLimits(v View) {
 	checkHeartbeat(v, conn)
 }
 
-// checkWriteEndsWithCall requires the core to close conn at the deadline of a call whose request it is still writing.
+// checkWriteEndsWithCall requires the core to close conn if a call's deadline passes while its request is being
+// written.
 func checkWriteEndsWithCall(v View, conn *facts.Conn) {
 	late := facts.First(v.Calls, func(call *facts.Call) bool {
 		return call.Stage == facts.Writing && call.Conn == conn.ID && v.HasPassed(call.Deadline, 0)
 	})
 	if late != nil {
 		v.Omit(rule.Deadline, v.EventOf(&late.Called), conn.Write,
-			"its caller's deadline passes during its write, and the core does not close the connection")
+			"the caller's deadline passed during the write, but the core did not close the connection")
 	}
 }
 
-// checkReplyLimits requires the core to close conn once a reply is missing.
+// checkReplyLimits requires the core to close conn once a reply has been overdue for too long.
 func checkReplyLimits(v View, conn *facts.Conn) {
 	limit := v.ReplyStallMax
 	if v.HasPassed(conn.HeardAt, v.ReplyStall) {
@@ -51,12 +52,12 @@ func checkReplyLimits(v View, conn *facts.Conn) {
 		return v.HasPassed(req.WrittenAt, req.Wait+graceAfter(v, req.Wait)+limit) && req.Conn == conn.ID
 	})
 	if missing != nil && !conn.Tainted && !hasStopped(v) {
-		failKept(v, rule.Overdue, &missing.Frame, "the reply, after the wait and its grace period,", limit)
+		failKept(v, rule.Overdue, &missing.Frame, "after the wait and grace period, the reply", limit)
 	}
 }
 
-// checkHeartbeat requires a leader check on conn if an acquire has waited on it in silence for the time of a heartbeat.
-// A release has no wait, so it is overdue before that.
+// checkHeartbeat requires the core to send a leader check if conn stays silent for a heartbeat interval while an
+// acquire is waiting. Releases are ignored because they become overdue sooner than that.
 func checkHeartbeat(v View, conn *facts.Conn) {
 	silence := v.Heartbeat + v.Grace
 	if !v.HasPassed(conn.HeardAt, silence) || !isIdle(v, conn) {
@@ -65,18 +66,18 @@ func checkHeartbeat(v View, conn *facts.Conn) {
 	oldest := facts.First(v.Requests, func(req *facts.Request) bool { return req.Conn == conn.ID && !req.Release })
 	if oldest != nil && v.HasPassed(oldest.WrittenAt, silence) {
 		v.Omit(rule.Heartbeat, v.EventOf(&oldest.Frame), facts.MarkOfKind(trace.ReplyRead),
-			"its connection has delivered no reply for %s, but the core does not test it", trace.Span(silence))
+			"its connection delivered no reply for %s, but the core sent no leader check", trace.Span(silence))
 	}
 }
 
-// failKept reports that the core keeps a connection although a limit has passed. start is the event that began the
-// dial, write or request, and what names it in the message.
+// failKept reports that the core kept a connection open past a time limit. start is the event that began the dial,
+// write or request, and what is its description for the report.
 func failKept(v View, i rule.Invariant, start *facts.Mark, what string, limit trace.Time) {
 	v.Omit(i, v.EventOf(start), facts.MarkOfKind(trace.DialStarted),
-		"%s takes longer than %s, and the core does not close the connection", what, trace.Span(limit))
+		"%s took longer than %s, but the core did not close the connection", what, trace.Span(limit))
 }
 
-// mayHaveStalled reports whether the limit for the dial, a write or a reply may have passed on conn.
+// mayHaveStalled reports whether a dial, write or reply on conn may have timed out.
 func mayHaveStalled(v View, conn *facts.Conn) bool {
 	if conn.Writing && v.MayHavePassed(conn.WriteAt, v.WriteStall) {
 		return true
@@ -87,15 +88,15 @@ func mayHaveStalled(v View, conn *facts.Conn) bool {
 	return mayMissReply(v, conn)
 }
 
-// mayMissReply reports whether the limit for a reply may have passed on conn.
+// mayMissReply reports whether a reply may be late enough for the core to close conn.
 func mayMissReply(v View, conn *facts.Conn) bool {
 	return facts.First(v.Requests, func(req *facts.Request) bool {
 		return req.Conn == conn.ID && v.MayHavePassed(req.WrittenAt, req.Wait+v.Grace+v.ReplyStall)
 	}) != nil
 }
 
-// noteLimitKept notes which limit of a connection the core keeps by the current event, which is a close or a frame that
-// it writes. checkConnLimits cannot tell, because it sees only the limits that the core has let pass.
+// noteLimitKept marks rule overdue or heartbeat as exercised when the core reacts to a time limit by closing the
+// connection or sending a leader check. checkConnLimits cannot do this because it sees only the limits the core missed.
 func noteLimitKept(v View) {
 	conn := v.Conn
 	switch {

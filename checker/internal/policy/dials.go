@@ -11,18 +11,18 @@ import (
 	"ticketing/model/wire03"
 )
 
-// This file checks where the core dials (rules one-hint and proven), and when (rule pacing).
+// This file checks where the core dials (rules one-hint and proven) and when (rule pacing).
 
-// hint follows the leader hint. An M or L gives one, which the next dial has to follow. A later frame may revoke it.
-// The core then returns to the node of a proven connection, so if it goes to that of the hint instead, it has not
-// forgotten.
+// hint verifies that the core's next dial follows the leader hint from a "moved" or "notice" frame. If a later frame
+// revokes the hint on a connection that has served requests, the core should redial the same node, so dialing the
+// hinted node is then a violation.
 type hint struct {
 	given, revoked bool
 	node           int16
-	addr           int        `state:"report"` // the index of the address by which that node was named
-	frame          facts.Mark `state:"report"` // the frame that has given or revoked it
+	addr           int        `state:"report"` // index of the hinted address in Config.Addrs
+	frame          facts.Mark `state:"report"` // the frame that gave or revoked the hint
 
-	named    uint8 // a bit for each node that was named, even in a frame that the core need not have read
+	named    uint8 // bitmask of hinted nodes, including hints the core may not have read
 	followed bool  // the latest dial may have followed a hint
 }
 
@@ -35,7 +35,7 @@ func (k *hint) observe(v View) {
 		k.named &= 1 << e.Node
 		*k = hint{named: k.named, followed: k.named != 0}
 	case v.GoesDown(e):
-		// A chain of hints may be a cycle, so a hint is good for one dial.
+		// To avoid redirect loops, the core need not follow a second hint in a row unless the node served a request.
 		k.given = k.given && (!k.followed || v.Conn.Proven)
 		if v.Conn.Tainted || mayMissInput(v) && k.frame.Step == e.Step {
 			k.given, k.revoked = false, false
@@ -53,12 +53,12 @@ func (k *hint) observeFrame(v View) {
 	}
 	node := v.NodeNamedBy(e)
 	if node == trace.None {
-		return // An address that is not configured is no hint, and leaves an older one in force.
+		return // An unconfigured address is ignored, and any earlier hint remains valid.
 	}
 
 	k.named |= 1 << node
 	switch {
-	case node == v.Conn.Node && e.Frame == wire.OpNotice: // The node says that it leads.
+	case node == v.Conn.Node && e.Frame == wire.OpNotice: // The node claims to be the leader itself.
 		k.revoke(v)
 	case node == v.Conn.Node || !mustRead(v, v.Conn):
 		k.given, k.revoked = false, false
@@ -82,8 +82,8 @@ func (k *hint) checkDial(v View) {
 	switch node := v.Event.Node; {
 	case k.given && node != k.node:
 		v.Fail(rule.OneHint, k.frame, "%s", v.HintText(k.frame, k.addr))
-	case k.revoked && node == k.node && !v.Shutdown.Called: // Close moves on from a silent node to the next address.
-		v.Fail(rule.OneHint, k.frame, "the address %s was named in a hint, but %v has revoked that",
+	case k.revoked && node == k.node && !v.Shutdown.Called: // During Close, the core may dial it as a fallback.
+		v.Fail(rule.OneHint, k.frame, "the address %s was named in a hint, but %v revoked the hint",
 			trace.Quote([]byte(v.View.Addrs[k.addr])), k.frame)
 	}
 }
@@ -98,7 +98,7 @@ func (k *hint) encode(e *facts.Encoder) {
 	}
 }
 
-// shortest returns the least that jitter leaves of a back-off (rule pacing in client/POLICY.md).
+// shortest returns the minimum duration of a backoff after jitter (rule pacing in client/POLICY.md).
 func shortest(v View, backoff trace.Time) trace.Time {
 	if v.Jitter != 0 {
 		return backoff / 2
@@ -106,14 +106,14 @@ func shortest(v View, backoff trace.Time) trace.Time {
 	return backoff
 }
 
-// capsOf returns the least and the most that the back-offs of a core grow to.
+// capsOf returns the lowest and highest of the core's backoff caps. The highest is at least DialSpacing.
 func capsOf(o *demux.Options) (least, most trace.Time) {
 	b := &o.Backoff
 	caps := []trace.Time{b.Moved.Cap, b.NoLeader.Cap, b.NotActive.Cap, b.Auth.Cap, b.Broken.Cap, b.Lost.Cap, b.Own.Cap}
 	return slices.Min(caps), max(slices.Max(caps), o.DialSpacing)
 }
 
-// backoff forbids a dial during the back-off for an error.
+// backoff verifies that the core waits out its backoff after an error before dialing again.
 type backoff struct {
 	until facts.Moment
 	span  trace.Time `state:"report"`
@@ -131,12 +131,12 @@ func (k *backoff) observe(v View) {
 	case mayMissInput(v) && k.error.Step == e.Step:
 		*k = backoff{}
 	case e.Kind == trace.DialStarted && !v.MayHavePassed(k.until, 0):
-		v.Fail(rule.Pacing, k.error, "that is %s after %v, after which the core must pause for %s",
+		v.Fail(rule.Pacing, k.error, "the core dialed %s after %v, which requires a backoff of %s",
 			trace.Span(v.Highest-k.until.Reading+k.span), k.error, trace.Span(k.span))
 	}
 }
 
-// baseOf returns the first back-off after the error with a code. It returns 0 for an unknown one.
+// baseOf returns the initial backoff for an error code, or 0 if the code is unknown.
 func baseOf(v View, code string) trace.Time {
 	switch code {
 	case wire03.CodeNoLeader:
@@ -151,13 +151,14 @@ func baseOf(v View, code string) trace.Time {
 
 func (k *backoff) encode(e *facts.Encoder) { e.Timer(k.until, 0) }
 
-// dialBurst is how many dials may come sooner than the pace, while a back-off grows.
+// dialBurst is the number of dials allowed in excess of the steady rate while a backoff is still growing.
 const dialBurst = 64
 
-// pace requires the dials to level off at the lowest cap of a back-off, while no node serves the core.
+// pace verifies that, while no node is serving the core, the interval between dials grows to at least the lowest
+// backoff cap.
 //
-// It keeps a token bucket in the form of a single time: that by which all dials so far would have been made at that
-// pace. The core is too fast once it lies too far in the future.
+// It implements a token bucket as a single timestamp: paidBy is when all dials so far would have finished at the
+// allowed rate. The core is dialing too fast if paidBy gets too far ahead of the clock.
 type pace struct {
 	paidBy trace.Time `state:"unused: dozens of dials"`
 }
@@ -167,27 +168,28 @@ func (k *pace) observe(v View, cause *closeCause) {
 	case e.Kind == trace.ReplyRead && v.Request != nil && !v.Request.IsLeaderCheck():
 		k.paidBy = 0
 	case v.GoesDown(e) && (v.Conn.Admitted && !v.Conn.Used || isLeftByCaller(v, cause)):
-		k.paidBy = 0 // The node has not failed the core.
+		k.paidBy = 0 // The node was not at fault, so no backoff is required.
 	case e.Kind == trace.DialStarted && !v.Shutdown.Called && v.Reading == v.Highest:
-		// Close keeps every back-off at its minimum, and while the clock catches up, no time passes for the bucket.
+		// Dials are not counted during Close, which keeps backoffs at their minimum, or after a backward clock jump,
+		// when the bucket does not refill until the clock catches up.
 		least, _ := capsOf(v.Options)
 		every := max(shortest(v, least), v.DialSpacing)
 		k.paidBy = max(k.paidBy, v.Highest) + every
 		if k.paidBy-v.Highest > dialBurst*every {
 			k.paidBy = 0
 			v.Fail(rule.Pacing, facts.MarkOfKind(trace.DialStarted),
-				"no node serves the core, and it has dialed %d times more often than once in %s",
+				"no node is serving the core, and it is %d dials ahead of the allowed rate of one per %s",
 				dialBurst, trace.Span(every))
 		}
 	}
 }
 
-// isLeftByCaller reports whether the connection goes down because a caller has given up a request on it.
+// isLeftByCaller reports whether the connection is closing because a caller abandoned a request on it.
 func isLeftByCaller(v View, cause *closeCause) bool {
 	return cause.byCaller && cause.conn == v.Event.Conn
 }
 
-// checkDials requires a core without any connection to dial within its longest back-off, if it has something to send.
+// checkDials requires a disconnected core with something to send to dial within its longest backoff.
 func checkDials(v View, l *lane) {
 	if len(v.Conns) > 0 || hasStopped(v) {
 		return
@@ -199,21 +201,21 @@ func checkDials(v View, l *lane) {
 	for i := range v.Calls {
 		if call := &v.Calls[i]; call.NeedsRequest() && !call.Tainted && v.HasPassed(call.Start, longest) {
 			v.Omit(rule.Pacing, v.EventOf(&call.Called), facts.MarkOfKind(trace.DialStarted),
-				"the core has no connection, and does not dial within its longest back-off of %s", trace.Span(longest))
+				"the core has no connection but did not dial within its longest backoff of %s", trace.Span(longest))
 		}
 	}
 
-	// This may run long after the dial was due, and the orphan must still have been in the lane then.
+	// This check may run long after the dial was due, so test whether each orphan was still in the lane at that time.
 	overdueFor := v.Running - v.EndedAt.Running - longest
 	for i := range l.orphans {
 		o := &l.orphans[i]
 		if o.required && !v.MayHavePassed(o.arrivedAt, v.LaneTimeout+overdueFor) {
-			l.omit(v, o, "the core does not dial to release it")
+			l.omit(v, o, "the core did not dial to release it")
 		}
 	}
 }
 
-// encodeDials encodes the timer of checkDials.
+// encodeDials encodes the timer that checkDials uses.
 func encodeDials(e *facts.Encoder, o *demux.Options) {
 	if len(e.Conns) == 0 {
 		_, longest := capsOf(o)
@@ -221,8 +223,8 @@ func encodeDials(e *facts.Encoder, o *demux.Options) {
 	}
 }
 
-// search bounds how many connections in a row may end at other nodes while the leader is reachable: one for each
-// address, one for the hint that each may give, and a few for nodes that worked before.
+// search limits the number of consecutive connections to other nodes while the leader is reachable. The limit allows
+// one connection per address, one for each address's hint, and a few for nodes that worked earlier.
 type search struct {
 	tries int
 	since facts.Moment // the start of the healthy period

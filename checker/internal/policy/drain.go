@@ -8,31 +8,32 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks Close (rule shut-down). It ends the acquires at once, and then drains: for up to CloseGrace, it
-// finishes the releases that the core owes, and awaits the replies to acquires, which may be grants to release.
+// This file checks Close (rule shut-down). Close fails all acquires immediately and then drains for up to CloseGrace.
+// While draining, the core finishes its outstanding releases and waits for replies to sent acquires, since any grants
+// among them must be released too.
 
-// hasStopped reports whether Close was called, and the time for draining may be over.
+// hasStopped reports whether Close has returned or its drain period may have expired.
 func hasStopped(v View) bool {
 	s := &v.Shutdown
 	return s.Called && (s.Returned || v.MayHavePassed(s.CalledAt, v.CloseGrace))
 }
 
-// isEndedByClose reports whether Close is a cause to end call. A release from before Close has to go on while that
-// drains.
+// isEndedByClose reports whether Close justifies failing call. A release that started before Close must continue until
+// draining ends.
 func isEndedByClose(v View, call *facts.Call) bool {
 	return v.Shutdown.Called && (!call.Release || call.Start.Running >= v.Shutdown.CalledAt.Running || hasStopped(v))
 }
 
-// closeStall returns how long Close waits for a silent node. It does not call the core's Options.CloseStall, so that a
-// mistake there is caught.
+// closeStall returns how long Close waits for an unresponsive node. It duplicates Options.CloseStall so that a bug in
+// that method is caught.
 func closeStall(v View) trace.Time { return v.CloseGrace / 3 }
 
-// silentSince returns since when Close has been waiting for conn to deliver a reply.
+// silentSince returns when Close began waiting for the next reply on conn.
 func silentSince(v View, conn *facts.Conn) facts.Moment {
 	return facts.Later(v.Shutdown.CalledAt, facts.Later(conn.DialedAt, conn.HeardAt))
 }
 
-// mayLeaveSilentNode reports whether Close may give up conn, in order to take a release to another node.
+// mayLeaveSilentNode reports whether Close may abandon conn to send a release to another node.
 func mayLeaveSilentNode(v View, conn *facts.Conn, l *lane) bool {
 	if !v.Shutdown.Called || !v.MayHavePassed(silentSince(v, conn), closeStall(v)) {
 		return false
@@ -42,33 +43,33 @@ func mayLeaveSilentNode(v View, conn *facts.Conn, l *lane) bool {
 	return inFlight != nil || called != nil || len(l.orphans) > 0 || v.Event.Kind == trace.ReleaseCalled
 }
 
-// requestToDrain returns a request whose reply Close has to wait for, or nil.
+// requestToDrain returns a request whose reply Close must wait for, or nil.
 func requestToDrain(v View) *facts.Request {
 	return facts.First(v.Requests, func(req *facts.Request) bool {
 		return !req.IsLeaderCheck() && !v.FindConn(req.Conn).Down
 	})
 }
 
-// checkDrained forbids the core to stop early, which it does by the current event: while there is time left, and a
-// request has no reply or an orphan is not released.
+// checkDrained runs when the core stops draining. It reports a violation if there is still time left and a request is
+// unanswered or an orphan is unreleased.
 func checkDrained(v View, l *lane) {
 	if hasStopped(v) {
 		return
 	}
-	const note = "%s, so a lock may be left to its lease, although Close may take %s"
+	const note = "%s, so a lock may stay held until its lease expires, although Close may wait up to %s"
 	if req := requestToDrain(v); req != nil && !v.FindConn(req.Conn).Tainted {
-		v.Fail(rule.ShutDown, req.Frame, note, "a request has no reply", trace.Span(v.CloseGrace))
+		v.Fail(rule.ShutDown, req.Frame, note, "a request is unanswered", trace.Span(v.CloseGrace))
 	}
 	if o := l.due(v); o != nil {
-		what := fmt.Sprintf("the release of token %s of lock %s, which no caller got, has had no reply",
+		what := fmt.Sprintf("the release of token %s of lock %s, which no caller received, is unanswered",
 			trace.NumberText(o.ID), trace.KeyText(int16(max(o.Key, trace.None))))
 		v.Fail(rule.ShutDown, o.delivery, note, what, trace.Span(v.CloseGrace))
 	}
 }
 
-// drain requires Close to do all of that, and to end as soon as nothing is owed.
+// drain verifies that Close finishes outstanding work and returns as soon as none remains.
 type drain struct {
-	done bool // nothing was owed at the end of a step
+	done bool // no work was outstanding at the end of the last step
 }
 
 func (k *drain) observe(v View, l *lane) {
@@ -79,34 +80,35 @@ func (k *drain) observe(v View, l *lane) {
 		v.Exercise(rule.ShutDown)
 		checkDrained(v, l)
 	case e.Outcome == trace.Granted && call != nil && !call.Tainted:
-		// The caller might not get to release the grant on a closed client.
-		v.Fail(rule.ShutDown, v.Shutdown.Call, "the grant came after Close, so the core has to release it itself")
+		// The caller might be unable to release the grant once the client is closed.
+		v.Fail(rule.ShutDown, v.Shutdown.Call, "the grant arrived after Close, so the core must release it instead")
 	}
 }
 
-// check runs at the end of a step.
+// check verifies, at the end of each step during Close, that acquires have returned and that no connection stays open
+// after a fatal frame.
 func (k *drain) check(v View, l *lane) {
 	if !v.Shutdown.Called {
 		return
 	}
 	for i := range v.Calls {
 		call := &v.Calls[i]
-		// Only the end of its write tells whether an acquire was sent.
+		// An acquire in a pending write cannot return yet, because the core does not know whether it was sent.
 		conn := v.FindConn(call.Conn)
 		mayBeInWrite := conn != nil && conn.Writing && call.Stage != facts.Awaiting
 		if !call.Release && !call.Tainted && !mayBeInWrite {
 			v.Omit(rule.ShutDown, v.EventOf(&v.Shutdown.Call), call.Called,
-				"Close waits only for releases, so the %s must return now, and does not", v.CallText(call))
+				"Close waits only for releases, so the %s should have returned immediately", v.CallText(call))
 		}
 	}
 	if conn := current(v); conn != nil && conn.SawFatal() && !conn.Tainted {
 		v.Omit(rule.ShutDown, v.FatalEvent(conn), facts.MarkOfKind(trace.ConnOpened),
-			"the core must close its connection during Close too, and does not")
+			"the core should have closed the connection, even during Close")
 	}
 	k.done = len(v.Calls) == 0 && len(l.orphans) == 0 && requestToDrain(v) == nil
 }
 
-// checkTimers requires Close to leave a silent node for the sake of a release, and to end in time.
+// checkTimers verifies that Close returns on time, and that it abandons an unresponsive node if a release is waiting.
 func (k *drain) checkTimers(v View) {
 	s := &v.Shutdown
 	if !s.Called || s.Returned {
@@ -123,15 +125,15 @@ func (k *drain) checkTimers(v View) {
 			v.HasPassed(facts.Later(silentSince(v, conn), req.WrittenAt), closeStall(v))
 	})
 	if stalled != nil && !conn.Tainted && !hasStopped(v) {
-		failKept(v, rule.ShutDown, &stalled.Frame, "the reply, during Close,", closeStall(v))
+		failKept(v, rule.ShutDown, &stalled.Frame, "during Close, the reply", closeStall(v))
 	}
 }
 
-// checkEnded reports what is left when the time for Close is over. Close itself waits until the transport has ended
-// every connection. conn is the current connection, or nil.
+// checkEnded reports anything still open after draining should have finished. Close itself may block until the
+// transport has torn down every connection. conn is the current connection, or nil.
 func (k *drain) checkEnded(v View, conn *facts.Conn) {
 	fail := func(left facts.Mark, what string) {
-		over := "the " + trace.Span(v.CloseGrace) + " that Close may take are over"
+		over := "Close's grace period of " + trace.Span(v.CloseGrace) + " has expired"
 		if k.done {
 			over = "Close has no release to wait for"
 		}
@@ -141,11 +143,11 @@ func (k *drain) checkEnded(v View, conn *facts.Conn) {
 	open := facts.First(v.Calls, func(call *facts.Call) bool { return !call.Tainted && !awaitsWriteEnd(v, call) })
 	switch {
 	case conn != nil && !conn.Tainted:
-		fail(conn.Dial, facts.ConnText(conn.ID)+" is not closed")
+		fail(conn.Dial, facts.ConnText(conn.ID)+" is still open")
 	case open != nil:
-		fail(open.Called, "the "+v.CallText(open)+" does not return")
+		fail(open.Called, "the "+v.CallText(open)+" is still pending")
 	case len(v.Conns) == 0:
-		fail(v.Shutdown.Call, "Close does not return")
+		fail(v.Shutdown.Call, "Close did not return")
 	}
 }
 

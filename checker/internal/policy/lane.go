@@ -10,29 +10,30 @@ import (
 	"ticketing/model/trace"
 )
 
-// lane requires the core to write the release of an orphan first and at once, and again on each new connection, until
-// it is answered or LaneTimeout has passed (rules lane-end and order). A full lane drops the newest orphan.
+// lane checks the core's queue of orphan releases (rules lane-end and order). The core must write each release
+// immediately, ahead of other requests, and resend it on every new connection until it is answered or LaneTimeout
+// passes. A full lane drops the newest orphan.
 //
-// Whether the core takes an orphan that could be a lock in use depends on tables that the trace does not show (rule
-// held-grant). Its release is not required, but it may take up a place.
+// If an orphan could be a lock in use, the core decides whether to queue it based on state that the trace does not show
+// (rule held-grant). Releasing such an orphan is optional, but it may occupy a lane entry.
 type lane struct {
 	orphans []orphan
 }
 
-// An orphan is a grant that may be in the lane.
+// An orphan is a grant that may be queued in the release lane.
 type orphan struct {
 	facts.Name
-	required  bool // it surely is
+	required  bool // the orphan is definitely in the lane, so the core must release it
 	arrivedAt facts.Moment
 	delivery  facts.Mark `state:"report"`
-	settledIn int64      `state:"scratch"` // the step in which its release was answered, if that is the present one
+	settledIn int64      `state:"scratch"` // the current step if the release was just answered, otherwise 0
 }
 
 func (k *lane) find(name facts.Name) *orphan {
 	return facts.First(k.orphans, func(o *orphan) bool { return o.Name == name })
 }
 
-// due returns an orphan whose release the core has to write, or nil.
+// due returns an orphan whose release the core must write, or nil.
 func (k *lane) due(v View) *orphan {
 	return facts.First(k.orphans, func(o *orphan) bool {
 		return o.required && !v.MayHavePassed(o.arrivedAt, v.LaneTimeout) && !v.IsInFlight(o.Name)
@@ -68,7 +69,7 @@ func (k *lane) observe(v View) {
 	}
 }
 
-// excuseNewest stops requiring the release of the orphans that have arrived in the current step.
+// exemptNewest makes the release optional for orphans that arrived in the current step.
 func (k *lane) excuseNewest(v View) {
 	for i := range k.orphans {
 		o := &k.orphans[i]
@@ -78,33 +79,34 @@ func (k *lane) excuseNewest(v View) {
 
 func (k *lane) add(v View, arrived *facts.Orphan) {
 	if o := k.find(arrived.Name); o != nil {
-		// If the core has not kept the first copy, or has given that up by now, then this one may be a new orphan to
-		// it.
+		// This grant is a duplicate, but the core may treat it as a new orphan if the first copy was never queued or
+		// has expired.
 		if !o.required || v.MayHavePassed(o.arrivedAt, v.LaneTimeout) {
 			o.required, o.arrivedAt, o.settledIn = false, v.Now(), 0
 		}
 		return
 	}
-	// The trace shows the outcomes of a step after all its frames. So a grant that a call ignores is known as an orphan
-	// only after those that came behind it, although it may have taken the last place from one of them.
+	// Within a step, the trace lists all frames before any call outcomes. A grant that its call ignored is therefore
+	// recognized as an orphan after grants that arrived later, even though it may have beaten them to the last lane
+	// entry.
 	if len(k.orphans) >= v.MaxLane && v.Event.Kind == trace.OutcomeReached {
 		k.excuseNewest(v)
 	}
-	// The core keeps the request of a caller who has left, so it knows a late grant whatever its token.
+	// The core keeps a request after its caller gives up, so it recognizes a late grant even if the token is old.
 	required := arrived.Safe && (arrived.Late || !arrived.Old) && len(k.orphans) < v.MaxLane && mustRead(v, v.Conn)
 	k.orphans = append(k.orphans, orphan{
 		Name: arrived.Name, required: required, arrivedAt: v.Now(), delivery: arrived.Delivery,
 	})
 }
 
-// checkWrite checks a request that is being written. It may not overtake the release of an orphan, and there may be no
-// more such releases in flight than the lane has room for.
+// checkWrite verifies that the request being written does not overtake an orphan release, and that the number of orphan
+// releases in flight stays within the lane's capacity.
 func (k *lane) checkWrite(v View) {
 	own := k.find(facts.NameOf(v.Event))
 	if own == nil {
 		if o := k.due(v); o != nil {
 			v.Fail(rule.Order, o.delivery,
-				"the release of an orphan has been due since %v, and must come first", o.delivery)
+				"an orphan release has been due since %v and must be written first", o.delivery)
 		}
 		return
 	}
@@ -118,23 +120,23 @@ func (k *lane) checkWrite(v View) {
 		}
 	}
 	if inFlight >= v.MaxLane && !v.GrantOf(own.Name).ReleaseCalled && mustRead(v, v.Conn) {
-		v.Fail(rule.LaneEnd, own.delivery, "the lane is full already: it has room for %d", v.MaxLane)
+		v.Fail(rule.LaneEnd, own.delivery, "the release lane is already at its capacity of %d", v.MaxLane)
 	}
 }
 
-// check reports an orphan whose release is not written although the connection is idle, and forgets those that surely
-// have left the lane.
+// check reports an orphan whose release is unwritten even though the connection is idle. It then discards orphans that
+// have definitely left the lane.
 func (k *lane) check(v View) {
 	if len(k.orphans) == 0 {
 		return
 	}
 	idle := isIdle(v, current(v))
 	if o := k.due(v); o != nil && idle {
-		k.omit(v, o, "the core does not release it")
+		k.omit(v, o, "the core did not release it")
 	}
 
-	// While its clock is behind, the core takes the highest reading that it has seen for the present. That need not be
-	// the highest in the trace, so an orphan may not have expired for it yet.
+	// After a backward clock jump, the core uses the highest reading it has seen as the current time. That may be lower
+	// than the highest reading in the trace, so the core may not consider an orphan expired yet.
 	behind := v.Reading < v.Highest
 	k.orphans = slices.DeleteFunc(k.orphans, func(o orphan) bool {
 		pending := func(req *facts.Request) bool { return req.Name == o.Name }
@@ -148,7 +150,7 @@ func (k *lane) check(v View) {
 
 func (k *lane) omit(v View, o *orphan, note string) {
 	v.Omit(rule.LaneEnd, v.EventOf(&o.delivery), facts.MarkOfKind(trace.FrameWritten),
-		"no caller gets this grant, and %s", note)
+		"no caller received this grant, and %s", note)
 }
 
 func (k *lane) copyFrom(src *lane) { k.orphans = append(k.orphans[:0], src.orphans...) }

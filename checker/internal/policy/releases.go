@@ -6,17 +6,18 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks the releases of callers: those of one grant share a request (rule one-release), and a result tells
-// how often that was sent (rule resent-n).
+// This file checks callers' releases. Concurrent releases of the same grant must share one request (rule one-release),
+// and the result must report how many times that request was sent (rule resent-n).
 
-// hasJoined reports whether call is a release that surely has its request in common with the other open releases of its
-// grant. The lane may have a request of its own, and a core that is full or closed may refuse the call instead.
+// hasJoined reports whether call is a release that definitely shares its request with any other open releases of its
+// grant. Sharing is not guaranteed if the release lane may have its own request, or if the core may reject the call
+// because it is full or closed.
 func hasJoined(v View, call *facts.Call, r *room) bool {
 	return call.Release && !v.GrantOf(call.Name).Orphaned && !r.mayBeFull(call) && !v.Shutdown.Called
 }
 
-// checkJoined requires a repeated release to tell the truth about whether the request that it has joined was sent. The
-// contract cannot judge that, because another client may send a request for each.
+// checkJoined verifies that a repeated release does not report NotSent if the request it joined was sent. Package
+// contract cannot check this, because other clients may send a separate request for each call.
 func checkJoined(v View, r *room) {
 	call := v.Call
 	if !call.Repeated || !hasJoined(v, call, r) {
@@ -25,12 +26,12 @@ func checkJoined(v View, r *room) {
 	v.Exercise(rule.OneRelease)
 	if v.Event.Outcome == trace.NotSent && call.Sent {
 		v.Fail(rule.OneRelease, facts.MarkOfKind(trace.FrameSent),
-			"the transport has accepted a byte of a release of its grant, and that request is this call's too")
+			"the call shares its request with another release, and the transport accepted at least one byte of it")
 	}
 }
 
-// checkTries verifies how often the core says that it has sent a release. A call that has joined another may count the
-// tries from before it was made.
+// checkAttempts verifies the number of attempts the core reports for a release. It skips shared releases, whose count
+// may include attempts made before the call began.
 func checkTries(v View) {
 	e, call := v.Event, v.Call
 	if !call.Release || e.Tries == 0 || call.Tainted || v.IsShared(call) {
@@ -40,18 +41,18 @@ func checkTries(v View) {
 	sent := facts.MarkOfKind(trace.FrameSent)
 	switch resent := e.Cause == trace.CauseResent; {
 	case e.Tries != call.Tries:
-		v.Fail(rule.ResentN, sent, "the core counts %d tries, and the trace shows %d", e.Tries, call.Tries)
+		v.Fail(rule.ResentN, sent, "the core reports %d attempts, but the trace shows %d", e.Tries, call.Tries)
 	case e.Outcome == trace.NotFound && resent != (call.Tries > 1):
-		v.Fail(rule.ResentN, sent, "the release was sent %d times, and only after more than one may an earlier try "+
-			"have freed the lock", call.Tries)
+		v.Fail(rule.ResentN, sent, "the release was sent %d times, and NotFound must be marked as resent "+
+			"if and only if it was sent more than once", call.Tries)
 	}
 }
 
-// cancelledRelease requires a release to return in the step of its cancel, unless its request is being written. If no
-// other call waits for that request, the core has to close the connection, too.
+// cancelledRelease verifies that a cancelled release returns in the same step, unless its request is being written. If
+// no other call is waiting for the request, the core must also close the connection.
 type cancelledRelease struct {
-	cancel facts.Mark   // the cancel of this step, if there is one
-	op     trace.OpID   // the call that has to return, or 0
+	cancel facts.Mark   // the cancellation in this step, if any
+	op     trace.OpID   // the call that must return, or 0
 	conn   trace.ConnID // the connection to close, or 0
 }
 
@@ -65,7 +66,9 @@ func (k *cancelledRelease) observe(v View, r *room) {
 	if call.Stage != facts.Writing && !awaitsWriteEnd(v, call) {
 		k.op = call.Op
 	}
-	joined := facts.First(v.Calls, func(other *facts.Call) bool { return other != call && other.Name == call.Name })
+	joined := facts.First(v.Calls, func(other *facts.Call) bool {
+		return other != call && other.Name == call.Name
+	})
 	if call.WaitsOn(call.Conn) && joined == nil {
 		k.conn = call.Conn
 	}
@@ -77,11 +80,11 @@ func (k *cancelledRelease) check(v View) {
 	}
 	if call := v.FindCall(k.op); call != nil && !call.Tainted {
 		v.Omit(rule.OneRelease, v.EventOf(&k.cancel), call.Called,
-			"the %s must return now, and does not", v.CallText(call))
+			"the %s should have returned immediately", v.CallText(call))
 	}
 	if conn := v.FindConn(k.conn); mustRead(v, conn) {
 		v.Omit(rule.OneRelease, v.EventOf(&k.cancel), facts.MarkOfKind(trace.FrameSent),
-			"the request of the cancelled call was written, but its connection stays open")
+			"the cancelled call's request was written, but its connection stayed open")
 	}
 	*k = cancelledRelease{}
 }

@@ -8,27 +8,30 @@ import (
 	"ticketing/model/trace"
 )
 
-// room decides whether the core may be full for a call (rule own-capacity). It has room for MaxAcquires acquires and
-// MaxReleases releases. It also reserves room for the releases of MaxHeld grants, so that a caller who holds a lock can
-// always release it. The trace does not show the core's tables, so room errs in its favor: it overestimates the load,
-// and relies on a reservation only if that surely stands.
+// capacity determines whether the core may reject a call because it is full (rule own-capacity). The core accepts up to
+// MaxAcquires acquires and MaxReleases releases. It also reserves release capacity for up to MaxHeld grants, so that a
+// caller holding a lock can always release it.
+//
+// The trace does not show the core's tables, so this check gives the core the benefit of the doubt: it overestimates
+// the load and counts only reservations that are definitely valid.
 type room struct {
-	full     trace.OpID   `state:"scratch"` // the call of this step, if there may be no room for it
+	full     trace.OpID   `state:"scratch"` // the call started in this step, if the core may be too full for it
 	reserved reservations `state:"unused: MaxHeld"`
 }
 
 type reservations struct {
-	held   int           // an upper bound on the grants that callers got and have not begun to release
-	grants []reservation // those whose reservations surely stand
-	calls  []trace.OpID  // the open releases that use theirs
+	held   int           // upper bound on the grants that callers hold and have not started releasing
+	grants []reservation // reservations that are definitely valid
+	calls  []trace.OpID  // open Release calls that are using a reservation
 }
 
 type reservation struct {
 	grant facts.Name
-	until facts.Moment // when the core may take the lease for over
+	until facts.Moment // when the core may consider the lease expired
 }
 
-// mayBeFull reports whether the core may refuse call, which it does in the step in which the call begins.
+// mayBeFull reports whether the core may reject call for lack of capacity. The core can do so only in the step in which
+// the call starts.
 func (k *room) mayBeFull(call *facts.Call) bool { return k.full == call.Op }
 
 func (k *room) observe(v View) {
@@ -57,11 +60,11 @@ func (k *room) observe(v View) {
 
 func (k *room) endStep() { k.full = 0 }
 
-// isOver reports whether one more release, or one more acquire, may take the core beyond a limit. Its load is the open
-// calls, and the requests whose callers have left.
+// isOver reports whether one more call of the given kind (release or acquire) may exceed limit. The load consists of
+// open calls plus unanswered requests whose callers gave up.
 func isOver(v View, release bool, limit int) bool {
 	if len(v.Calls)+len(v.Requests) < limit {
-		return false // This is the usual case, and takes no loop.
+		return false // Fast path: both kinds combined are under the limit.
 	}
 	load := 0
 	for i := range v.Calls {
@@ -78,25 +81,25 @@ func isOver(v View, release bool, limit int) bool {
 	return load >= limit
 }
 
-// add reserves room for the grant that is being delivered to a caller. If that is one grant too many, the core may drop
-// the reservation of any of its grants. A grant keeps its place until the end of its release.
+// add reserves release capacity for the grant being delivered to a caller. A grant counts toward MaxHeld until its
+// release completes. If the new grant exceeds MaxHeld, the core may evict any reservation, so add discards them all.
 func (r *reservations) add(v View) {
 	r.held++
 	if isOver(v, true, v.MaxHeld-r.held+1) {
 		r.grants = r.grants[:0]
 		return
 	}
-	// The lease counts from the reading at the write, and not from the highest reading so far, because the core need
-	// not have seen what its clock showed just before it was set back.
+	// Measure the lease from the clock reading at the write rather than the highest reading so far. If the clock jumped
+	// backward, the core may never have seen the highest reading.
 	until := v.Request.WrittenAt.Add(v.Request.Lease)
 	r.grants = append(r.grants, reservation{facts.ReleaseOf(v.Event), until})
 }
 
-// take uses up the reservation for the release that is being called, and reports whether that surely has one.
+// take consumes the reservation for the current Release call and reports whether it was definitely still valid.
 func (r *reservations) take(v View) bool {
 	name := facts.ReleaseOf(v.Event)
 	if g := v.GrantOf(name); g.ReleaseCalled || g.Forged {
-		return false // Several callers may hold a forged grant, so it goes on counting as held.
+		return false // Several callers may hold a forged grant, so keep counting it as held.
 	}
 	r.held--
 	own := facts.First(r.grants, func(own *reservation) bool { return own.grant == name })

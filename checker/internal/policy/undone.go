@@ -6,21 +6,22 @@ import (
 	"ticketing/model/trace"
 )
 
-// undone requires Close to say whether it has given up a release that it owed (rule shut-down). That follows from the
-// trace: a release has failed since Close was called, or an orphan has been in the lane since then, and no release of
-// the same grant has got a reply afterwards.
+// unreleased verifies that Close returns an error if and only if it abandoned an outstanding release (rule shut-down).
+// A release counts as abandoned if it failed or was in the release lane after Close was called, and no later release of
+// the same grant was answered.
 type undone struct {
-	// grants has those for which Close may have owed a release, and has got no reply. A true value means surely.
+	// grants holds the grants that Close may have left unreleased. The value is true if Close was definitely required
+	// to release the grant.
 	grants facts.Table[bool]
-	// copied says that an orphan has come twice, so the core may have given up one copy and released the other.
+	// copied is true if an orphan arrived twice, so the core may have abandoned one copy and released the other.
 	copied bool
 }
 
-// observe has to see an event before the lane does.
+// observe processes the current event. It must run before lane.observe.
 func (k *undone) observe(v View, l *lane) {
 	e, call := v.Event, v.Call
 	if e.Kind == trace.CloseCalled {
-		// An orphan that has expired before Close is not owed, and the lane may not have forgotten it yet.
+		// Close need not release orphans that already expired, but l may still list them.
 		for i := range l.orphans {
 			o := &l.orphans[i]
 			o.required = o.required && (!v.MayHavePassed(o.arrivedAt, v.LaneTimeout) || v.IsInFlight(o.Name))
@@ -41,14 +42,15 @@ func (k *undone) observe(v View, l *lane) {
 		k.followLane(v, l)
 		k.checkClose(v)
 	case call != nil && call.Release && (e.Outcome == trace.NotSent || e.Outcome == trace.Indeterminate):
-		// A release that is called when the draining is over is refused at once, and is not owed.
+		// A release called after draining ends is rejected immediately, so Close is not responsible for it.
 		tooLate := e.Cause == trace.CauseClosed && call.Start.Step == v.Step
 		surely := k.grants.Add(call.Name)
 		*surely = *surely || !tooLate
 	}
 }
 
-// followLane adds the orphans that have no reply. It has to run before the lane forgets those that have left it.
+// followLane records the orphans whose releases are unanswered. It must run before lane.check, which discards orphans
+// that have left the lane.
 func (k *undone) followLane(v View, l *lane) {
 	if !v.Shutdown.Called {
 		return
@@ -60,17 +62,17 @@ func (k *undone) followLane(v View, l *lane) {
 	}
 }
 
-// checkClose compares what Close returns in the current event with the grants that are left.
+// checkClose verifies that Close's result is consistent with the grants left unreleased.
 func (k *undone) checkClose(v View) {
 	left := facts.First(k.grants, func(g *facts.Entry[bool]) bool { return g.Value })
 	switch reported := v.Event.Cause == trace.CauseUnreleased; {
 	case !reported && left != nil:
 		v.Fail(rule.ShutDown, facts.MarkOfKind(trace.CloseCalled),
-			"it reports no error, but it owed the release of token %s of lock %s, and has got no reply to it",
+			"Close reported no error, but the outstanding release of token %s of lock %s was never answered",
 			trace.NumberText(left.ID), trace.KeyText(int16(max(left.Key, trace.None))))
 	case reported && len(k.grants) == 0 && !k.copied:
 		v.Fail(rule.ShutDown, facts.MarkOfKind(trace.ReplyRead),
-			"it reports a release as given up, but it has got a reply for every grant that it owed one")
+			"Close reported an abandoned release, but every outstanding release was answered")
 	}
 }
 

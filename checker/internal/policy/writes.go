@@ -7,16 +7,17 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file says when the core writes the request of a call: at once if it can (rule order), but not before the node
-// has answered a leader check (rule handshake).
+// This file checks that the core writes each request as soon as it can (rule order), but not before the node has
+// answered a leader check (rule handshake).
 
-// isIdle reports whether the core has no reason to hold back a request from conn, which may be nil. Whenever it doubts
-// that the node leads, it has a leader check in flight.
+// isIdle reports whether the core can write a request to conn now. conn may be nil. The core holds requests back while
+// it is unsure that the node is the leader, which the trace shows as a leader check in flight.
 func isIdle(v View, conn *facts.Conn) bool {
 	return mustRead(v, conn) && conn.Challenged && !conn.Writing && !conn.Torn && !v.IsChecking(conn)
 }
 
-// checkRequestsWritten reports a call that still needs a request at the end of a step, although the connection is idle.
+// checkRequestsWritten reports a call whose request is still unwritten at the end of a step even though the connection
+// is idle.
 func checkRequestsWritten(v View) {
 	conn := current(v)
 	if conn == nil || conn.Writing {
@@ -26,7 +27,7 @@ func checkRequestsWritten(v View) {
 		return call.NeedsRequest() && !call.Tainted && !awaitsWriteEnd(v, call)
 	})
 	if call != nil && isIdle(v, conn) {
-		note := "the connection is idle, but the core writes neither the request nor a leader check"
+		note := "the connection is idle, but the core wrote neither the request nor a leader check"
 		if call.Conn != 0 {
 			note += "; the request was written before, without a result, on " + facts.ConnText(call.Conn)
 		}
@@ -34,7 +35,7 @@ func checkRequestsWritten(v View) {
 	}
 }
 
-// checkAdmitted forbids writing a request before the first leader check of its connection has been answered.
+// checkAdmitted reports a request written before the connection's first leader check was answered.
 func checkAdmitted(v View) {
 	e := v.Event
 	isRequest := e.Frame == wire.OpAcquire || e.Frame == wire.OpRelease && !e.LeaderCheck
