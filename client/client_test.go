@@ -231,7 +231,7 @@ func TestInvalidArguments(t *testing.T) {
 }
 
 func TestInvalidOptions(t *testing.T) {
-	const notDialled = ", not host:port, and there is no Options.Dial"
+	const notDialled = ", but must be host:port unless Options.Dial is set"
 	a := []string{"a:1"}
 	for text, o := range map[string]client.Options{
 		"Addrs has 0 addresses, not 1..64":                       {},

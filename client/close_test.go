@@ -113,7 +113,7 @@ func TestCloseReportsDoThatTakesTooLong(t *testing.T) {
 				err := c.Close(background)
 				require.ErrorIs(t, err, client.ErrUnreleased)
 				require.EqualError(t, err, "client: close: a release did not finish, so its lock may be held until "+
-					"its lease ends (1 in all): the function of a Do did not return within Options.CloseGrace")
+					"its lease ends (1 in total): a function passed to Do did not return within Options.CloseGrace")
 				require.Equal(t, defaults.CloseGrace, time.Since(began))
 				return nil
 			})

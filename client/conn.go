@@ -13,8 +13,8 @@ import (
 )
 
 // A conn is one connection, from dial to close. One goroutine dials and writes, and another reads. Both post events to
-// the I/O loop without interpreting any bytes. If the transport is slow to return from a call after the connection has
-// ended, the loop continues without waiting for it.
+// the I/O loop without interpreting any bytes. If a transport call is slow to return after the connection closes, the
+// loop continues without waiting for it.
 type conn struct {
 	loop     *loop
 	gen      demux.Generation

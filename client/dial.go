@@ -16,12 +16,12 @@ import (
 // keepAlive makes the operating system detect a dead idle connection within 25s.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 3}
 
-// A dialFunc connects to addr. While it looks up a name, it says so in progress.
+// A dialFunc connects to addr, updating progress as it goes.
 type dialFunc func(ctx context.Context, addr string, progress *dialProgress) (net.Conn, error)
 
-// dialProgress tells the I/O loop what a dial is waiting for, so that a timeout can name that.
+// dialProgress records how far a dial has progressed, so that a timeout error can report which stage stalled.
 type dialProgress struct {
-	lookingUp atomic.Bool // the lookup of the name has begun, and has not succeeded
+	lookingUp atomic.Bool // the DNS lookup has started but not succeeded
 	connected atomic.Bool // the transport is up, so only TLS is left
 }
 
@@ -45,26 +45,28 @@ func (o *Options) dialer() dialFunc {
 	}
 }
 
-// A network is what the default dialer needs of the operating system.
+// A network abstracts the resolver and socket calls used by the default dialer.
 type network interface {
 	LookupIPAddr(ctx context.Context, host string) ([]net.IPAddr, error)
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// attemptDelay is how long one address of a name is tried alone, before the next is tried too (RFC 8305, section 5).
+// attemptDelay is the head start each of a host's IP addresses gets before the next one is dialed in parallel (RFC
+// 8305, section 5).
 const attemptDelay = 250 * time.Millisecond
 
-// A tcpDialer is the default dialer. It tries every address of a name, which net.Dialer does not do in time: that waits
-// for a silent address until its context ends, and starts with the same one at the next dial.
+// A tcpDialer is the default dialer. It races all of a host's IP addresses. A plain net.Dialer is not enough, because
+// it waits on an unresponsive address until the context is cancelled and then starts the next dial with the same
+// address.
 type tcpDialer struct {
 	network network
 
 	mu sync.Mutex
-	// For each entry of Options.Addrs, the addresses that have been tried, with the most recent one last.
+	// used maps each entry in Options.Addrs to the IP addresses tried so far, most recent last.
 	used map[string][]string
 }
 
-// newTCPDialer returns a dialer for n, or for the real network if that is nil.
+// newTCPDialer returns a dialer that uses n, or the real network if n is nil.
 func newTCPDialer(n network) *tcpDialer {
 	if n == nil {
 		n = struct {
@@ -76,7 +78,7 @@ func newTCPDialer(n network) *tcpDialer {
 }
 
 func (d *tcpDialer) dial(ctx context.Context, addr string, progress *dialProgress) (net.Conn, error) {
-	host, port, _ := net.SplitHostPort(addr) // New has checked it.
+	host, port, _ := net.SplitHostPort(addr) // already validated by New
 	if _, err := netip.ParseAddr(host); err == nil {
 		return d.network.DialContext(ctx, "tcp", addr)
 	}
@@ -103,9 +105,9 @@ func (d *tcpDialer) dial(ctx context.Context, addr string, progress *dialProgres
 	return winner.conn, winner.err
 }
 
-// sortByUse puts the targets that were tried most recently last. Otherwise two kinds of address would hide the others
-// of their name for ever: one that accepts connections and then fails, since it wins every race; and a silent one, if
-// the limit of a dial ends before the next attempt starts.
+// sortByUse orders targets from least to most recently tried. With a fixed order, one bad address could permanently
+// shadow the others: it might win every race and fail after connecting, or hang until the dial times out before the
+// next attempt starts.
 func (d *tcpDialer) sortByUse(addr string, targets []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -130,9 +132,9 @@ type attempt struct {
 	err    error
 }
 
-// race returns the first attempt that succeeds, or else the first that fails. It starts one for each target in turn, as
-// soon as an earlier one has failed or attemptDelay has passed, but none once ctx is done. It also returns how many it
-// has started, all of which have ended by then.
+// race dials the targets and returns the first successful attempt, or the first failure if none succeeds. It starts the
+// next attempt whenever one fails or attemptDelay elapses, until ctx is done. It waits for all attempts to finish and
+// also returns the number started.
 func (d *tcpDialer) race(ctx context.Context, targets []string) (_ attempt, started int) {
 	ctx, cancel := context.WithCancel(ctx)
 	results := make(chan attempt)

@@ -321,7 +321,7 @@ func TestSlowLeaderIsReachedDespiteNoLeader(t *testing.T) {
 func TestLookupUnderWayIsNamed(t *testing.T) {
 	byName(t, fakeNetwork{lookup: time.Hour}, func(t *testing.T, c *client.Client, _ *strings.Builder) {
 		_, _, err := c.Acquire(timeout(t, time.Second), "ledger", minute)
-		require.ErrorContains(t, err, "the lookup of its name is still under way")
+		require.ErrorContains(t, err, "the DNS lookup is still in progress")
 	})
 }
 

@@ -1,4 +1,5 @@
-// Package client acquires and releases leased, exclusive locks of a Ticketing service. Callers share one connection.
+// Package client acquires and releases exclusive, leased locks from a Ticketing service. To run a function while
+// holding a lock:
 //
 //	c, err := client.New(client.Options{Addrs: []string{"a:5225", "b:5225"}, Secret: secret, TLS: config})
 //	...
@@ -7,8 +8,8 @@
 //		return ledger.Write(ctx, g.Token(), change)
 //	})
 //
-// [Client.Do] acquires the lock, calls the function and releases the lock. [Client.Acquire] and [Grant.Release] are the
-// separate steps.
+// [Client.Do] acquires the lock, calls the function and releases the lock. To perform these steps separately, use
+// [Client.Acquire] and [Grant.Release]. All calls on a Client share one connection.
 //
 // # Outcomes
 //
@@ -21,34 +22,34 @@
 //	Release  Released          the lock is free                      nothing
 //	         Lost, Gone        the lease had expired, or may have    check any work that was not fenced
 //
-// An error matches its own outcome and no other, whatever the cause of its context matches. The exception is the error
-// of the function in Do, which is the caller's own and is returned unchanged.
+// With errors.Is, an error matches only its own outcome, even if the context's cause matches another. The exception is
+// an error from the function passed to Do, which is returned unchanged.
 //
 // # Time
 //
 // Waits and leases are rounded up to whole seconds. The protocol has no try-lock: the minimum wait is one second. Every
-// call returns in bounded time, whatever the service does. The names below are fields of [Options].
+// call returns within the following bounds, no matter how the service behaves. The names are fields of [Options].
 //
-//	Acquire, if sent at once  wait + Grace
-//	Acquire, in any case      max(wait, ConnectTimeout) + 1s + Grace + ReplyStall, or the deadline of ctx if earlier
-//	Release                   ConnectTimeout + Grace + ReplyStall, or ReplyStallMax at a node that answers others
-//	Do                        Acquire + the function + Release
-//	Close                     CloseGrace, within which it also waits for the functions of Do
+//	Acquire, if sent promptly  wait + Grace
+//	Acquire, worst case        max(wait, ConnectTimeout) + 1s + Grace + ReplyStall, or ctx's deadline if earlier
+//	Release                    ConnectTimeout + Grace + ReplyStall (ReplyStallMax if other replies keep arriving)
+//	Do                         Acquire + the function + Release
+//	Close                      CloseGrace, including the wait for running Do calls
 //
 // An acquire adds 0.1% of its wait to Grace. A transport that is slow to abort a write adds up to 50ms.
 //
 // # Safety
 //
 //   - Send the fencing token, [Grant.Token], with every write, and have the resource reject any token lower than the
-//     highest it has seen. A paused process can believe that it holds a lock which has since passed to someone else.
-//     Checking a clock does not help, because the pause can come right after the check. For that reason the client
-//     exposes no expiry time.
-//   - After ErrIndeterminate, assume neither that you hold the lock nor that it is free. The protocol has no way to
-//     query the fate of a request. You can acquire again, but may have to wait for a lease to expire, so prefer short
+//     highest it has seen. A paused process may believe it still holds a lock that has since passed to someone else.
+//     Checking a clock does not help, because the pause can come right after the check. This is why the client does not
+//     expose an expiry time.
+//   - After ErrIndeterminate, do not assume that you hold the lock, or that it is free. The protocol has no way to ask
+//     what happened to a request. You can acquire again but may have to wait for a lease to expire, so prefer short
 //     leases.
 //   - Bound the wait with AcquireOptions.Wait or a context deadline instead of cancelling. Cancelling an acquire that
-//     was already sent closes the connection, which fails every other acquire in flight with ErrIndeterminate.
-//     And a client whose calls are all cancelled before their reply is overdue never finds out that its node is broken.
+//     was already sent closes the connection, which fails every other in-flight acquire with ErrIndeterminate. Also, if
+//     every call is cancelled before its reply is overdue, the client never detects a broken node.
 //
 // # Implementation
 //

@@ -33,8 +33,9 @@ var (
 	ErrFull = errors.New("too many pending requests")
 	// ErrClosed means that Close was called.
 	ErrClosed = errors.New("the client is closed")
-	// ErrAuthFailed means that a node rejected Options.Secret. Waiting requests fail as soon as every node has, and
-	// otherwise once they stop waiting for a connection. A later request makes the client try again, after a back-off.
+	// ErrAuthFailed means that a node rejected Options.Secret. If every node rejects it, waiting requests fail
+	// immediately; otherwise they fail when their wait for a connection ends. The next request makes the client try
+	// again after a backoff.
 	ErrAuthFailed = errors.New("authentication failed")
 	// ErrNoLeader means that the service has no leader, or that the leader has changed.
 	ErrNoLeader = errors.New("no leader")
@@ -44,24 +45,25 @@ var (
 	ErrConnection = errors.New("connection failed")
 )
 
-// ErrUnreleased is what the error of [Client.Close] matches if the client has given up a release: it got no reply, or
-// the function of a [Client.Do] did not return in time.
+// ErrUnreleased is wrapped by the error from [Client.Close] if the client gave up on a release, either because no reply
+// arrived or because a function passed to [Client.Do] did not return in time.
 var ErrUnreleased = errors.New("a release did not finish, so its lock may be held until its lease ends")
 
-// An Error describes a failed acquire or release. With [errors.Is], it matches its Outcome and its Reason. If the
-// caller's context was done and no reply came, or if that context has ended the pause of a [Retry], it also matches the
-// context's error and cause. If the request could not be sent in time, or its reply was overdue, it matches
-// context.DeadlineExceeded.
+// An Error describes a failed acquire or release. With [errors.Is], it matches:
 //
-// It matches no other error variable of this package, even if the cause of the context or the error of Options.Dial
-// does. So an acquire that was sent never matches ErrNotSent, although errgroup.WithContext may have cancelled it with
-// the ErrNotSent of another.
+//   - its Outcome and Reason;
+//   - the context's error and cause, if the context was done before a reply arrived or during a [Retry] backoff;
+//   - context.DeadlineExceeded, if the request could not be sent in time or its reply was overdue.
+//
+// It never matches this package's other sentinel errors, even if the context's cause or the error from Options.Dial
+// does. For example, errgroup.WithContext may cancel a sent acquire with another call's ErrNotSent as the cause, but
+// the resulting Error does not match ErrNotSent.
 type Error struct {
 	Op      string // "acquire" or "release"
 	Key     string // the name of the lock
 	Outcome error  // ErrBusy, ErrNotSent, ErrIndeterminate or ErrHeld
 	Reason  error  // the reason for ErrNotSent or ErrIndeterminate; nil for other outcomes
-	Addr    string // the entry of Options.Addrs that Reason concerns, if any
+	Addr    string // the address in Options.Addrs that Reason applies to, if any
 	Network error  // the underlying error from the transport or Options.Dial, if any
 
 	details string // human-readable explanation of Reason
@@ -92,7 +94,7 @@ func (c *Client) newError(ctx context.Context, op, key string, r *result) *Error
 		e.Addr = f.addr
 		e.Network = f.network
 		e.details = f.text
-		timedOut = timedOut || f.overdue && op == "release" // the connection closes before a release gives up
+		timedOut = timedOut || f.overdue && op == "release" // a release times out by closing its connection
 	}
 
 	if e.waitErr == nil && (e.Reason == nil || timedOut) {
@@ -102,7 +104,7 @@ func (c *Client) newError(ctx context.Context, op, key string, r *result) *Error
 	return e
 }
 
-// Error returns a one-line message. It includes nothing that a node sent, except for a leader's address.
+// Error returns a one-line message. The only server-supplied data it can contain is the leader's address.
 func (e *Error) Error() string {
 	s := fmt.Sprintf("client: %s %q: %v", e.Op, e.Key, e.Outcome)
 	if e.Op == "release" && e.Outcome == ErrNotSent {
@@ -141,16 +143,17 @@ func contextError(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", err, contextCause{cause})
 }
 
-// ownErrors lists the error variables of this package. Each of them makes a statement about one particular call.
+// ownErrors lists this package's sentinel errors. They describe a specific call, so they must not leak into another
+// call's error through a context's cause.
 var ownErrors = []error{
 	ErrBusy, ErrNotSent, ErrIndeterminate, ErrHeld,
 	ErrFull, ErrClosed, ErrAuthFailed, ErrNoLeader, ErrNotConfigured, ErrConnection,
 	ErrUnreleased,
 }
 
-// A contextCause wraps the cause of a caller's context, which may be the error of another call of this package. It lets
-// errors.Is and errors.As find all that the cause contains, except what describes the result of that other call. It has
-// no Unwrap method, because both functions would use that to get around it.
+// A contextCause wraps a context's cause, which may be an error from another Client call. It hides that call's result
+// from errors.Is and errors.As but exposes the rest of the error chain. It deliberately has no Unwrap method, which
+// would let both functions bypass the filter.
 type contextCause struct{ error }
 
 // Is reports whether the cause matches target, unless target is one of ownErrors.

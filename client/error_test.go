@@ -261,7 +261,7 @@ var failures = []struct {
 			defer cancel()
 			return h.release(ctx)
 		}},
-	{"client: close: the wait for connections to end was cut short: context canceled: EOF",
+	{"client: close: stopped waiting for shutdown to finish: context canceled: EOF",
 		[]error{context.Canceled, io.EOF},
 		func(h *held) error {
 			h.server.Network.SetFaults(clienttest.Faults{CloseDelay: time.Second})

@@ -45,7 +45,7 @@ func Example() {
 	case errors.Is(err, client.ErrNotSent):
 		fmt.Println("nothing happened: it is safe to try again")
 	case errors.Is(err, client.ErrIndeterminate):
-		fmt.Println("unknown: do not write; another try may have to wait until a lease ends")
+		fmt.Println("unknown: do not write; a retry may have to wait for a lease to expire")
 	}
 	// Output:
 	// written

@@ -26,15 +26,17 @@ type failure struct {
 	overdue bool // a reply did not arrive in time
 }
 
-// A search is what the client has learned since it last got to the leader. The zero value is an empty one.
+// A failureHistory records connection failures since the client last reached the leader. The zero value is ready to
+// use.
 type search struct {
-	last   *failure            // of the latest connection
-	byAddr map[string]*failure // of the latest connection to each address
-	leader string              // the address whose failure keeps the client from the leader, or ""; see add
-	warned map[obstacle]bool   // what has been logged at Warn
+	last   *failure            // the most recent failure
+	byAddr map[string]*failure // the most recent failure for each address
+	leader string              // the address to blame if the leader is unreachable, or ""; see add
+	warned map[obstacle]bool   // failures already logged at Warn
 }
 
-// An obstacle is a kind of failure at one address. Texts would not do: that of an expired certificate has the time.
+// A failureKey identifies a kind of failure at one address, for deduplicating warnings. Error messages make poor keys:
+// an expired-certificate message, for example, includes the current time.
 type obstacle struct {
 	addr                 string
 	why                  demux.Reason
@@ -42,7 +44,8 @@ type obstacle struct {
 	network              string // see kindOf
 }
 
-// kindOf returns a text that tells the errors of the network apart, but is the same whenever one of them recurs.
+// kindOf classifies a network error by its root cause. Unlike the error message, the result is the same each time the
+// error recurs.
 func kindOf(err error) string {
 	for inner := err; inner != nil; inner = errors.Unwrap(err) {
 		err = inner
@@ -53,7 +56,7 @@ func kindOf(err error) string {
 	return fmt.Sprintf("%T", err)
 }
 
-// failures has a template for each reason why a connection can end. In the text, % stands for the address.
+// failures maps each disconnect reason to a failure template. A % in the text is replaced with the node's address.
 var failures = [demux.NumReasons]failure{
 	demux.ReasonNone:      {reason: ErrConnection, level: slog.LevelWarn, text: "cannot connect to %"}, // a failed dial
 	demux.ReasonLost:      {reason: ErrConnection, text: "the connection to % failed"},
@@ -90,7 +93,7 @@ var failures = [demux.NumReasons]failure{
 	},
 }
 
-// fail records and logs why c failed. If the node has redirected the client, leader is the address that it named.
+// fail records and logs why c failed. If the node redirected the client, leader is the redirect target.
 func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 	f := failures[why]
 	f.addr = c.addr
@@ -101,7 +104,7 @@ func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 		f.text = "cannot connect to " + c.addr + ": the lookup of its name takes too long"
 	case why == demux.ReasonDial && c.progress.connected.Load(), why == demux.ReasonDeadline && c.writing:
 		f.text = c.addr + c.waitingFor()
-	case why == demux.ReasonLost && !c.received: // This is how TLS 1.3 shows that the node rejects our certificate.
+	case why == demux.ReasonLost && !c.received: // with TLS 1.3, a rejected client certificate looks like this
 		f.level = slog.LevelWarn
 	case leader != nil && !slices.Contains(l.opts.Addrs, string(leader)):
 		f.reason = ErrNotConfigured
@@ -132,7 +135,7 @@ func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 	}
 	if why == demux.ReasonShut {
 		l.log.Info("connection ended", "addr", c.addr, "generation", c.gen, "error", f.text)
-		return // Close reports why the connection before this one has failed.
+		return // keep the previous connection's failure for Close to report
 	}
 
 	level := f.level
@@ -149,7 +152,7 @@ func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 	}
 }
 
-// add records a failure. leader is the address that the node has named, if any.
+// add records a failure. leader is the leader address reported by the node, if any.
 func (s *search) add(f *failure, o obstacle, leader string) {
 	if s.byAddr == nil {
 		s.byAddr, s.warned = map[string]*failure{}, map[obstacle]bool{}
@@ -159,14 +162,14 @@ func (s *search) add(f *failure, o obstacle, leader string) {
 	s.warned[o] = s.warned[o] || f.level == slog.LevelWarn
 	switch {
 	case f.reason == ErrNotConfigured:
-		s.leader = f.addr // The client will never dial that leader, so the redirect itself is the obstacle.
+		s.leader = f.addr // the client never dials an unconfigured leader, so report the redirect itself
 	case o.why == demux.ReasonMoved, o.why == demux.ReasonNoLeader:
 		s.leader = leader
 	}
 }
 
-// explain returns the best explanation for a request that fails in the current step, or nil if there is none. No
-// failure hides a wrong secret (rule wrong-secret).
+// explain returns the best explanation for a request that fails in the current step, or nil if there is none. A
+// rejected secret takes precedence over all other failures (rule wrong-secret).
 func (l *loop) explain() *failure {
 	if l.core.SecretRefused() {
 		return l.refusal
@@ -175,22 +178,23 @@ func (l *loop) explain() *failure {
 		return source.failure
 	}
 
-	// If the leader cannot be reached, the client goes round all nodes. The others are not the obstacle, whether they
-	// redirect it or are down.
+	// While the leader is unreachable, the client cycles through all nodes. Report the leader's failure, because
+	// redirects and errors from the other nodes are not the real problem.
 	s := &l.search
 	ofLeader := s.byAddr[s.leader]
 	if ofLeader != nil && ofLeader.reason != ErrNoLeader {
 		return ofLeader
 	}
 
-	// A connection that is still being set up does not hide why the previous one failed, unless that only led to it.
+	// Blame the current connection only if there is no earlier failure, or if this is the first attempt to reach the
+	// leader after a redirect. Otherwise the previous failure is more informative.
 	if c := l.current; c != nil && c.failure == nil && (s.last == nil || c.addr == s.leader && ofLeader == nil) {
 		return &failure{addr: c.addr, text: c.addr + c.waitingFor()}
 	}
 	return s.last
 }
 
-// unreleased returns the error of a shutdown that has given up n releases, or nil if n is 0.
+// unreleased returns the error for a shutdown that abandoned n releases, or nil if n is 0.
 func (l *loop) unreleased(n int) error {
 	if n == 0 {
 		return nil
@@ -198,20 +202,20 @@ func (l *loop) unreleased(n int) error {
 	details := ""
 	switch f := l.explain(); {
 	case l.core.Sizes().Promised > 0:
-		details = ": the function of a Do did not return within Options.CloseGrace"
+		details = ": a function passed to Do did not return within Options.CloseGrace"
 	case f != nil && f.reason != ErrClosed:
 		details = ": " + f.text
 	case l.search.last != nil:
 		details = ": " + l.search.last.text
 	}
-	return fmt.Errorf("client: close: %w (%d in all)%s", ErrUnreleased, n, details)
+	return fmt.Errorf("client: close: %w (%d in total)%s", ErrUnreleased, n, details)
 }
 
-// waitingFor describes what the node owes the client. The text follows the node's address.
+// waitingFor describes what the client is waiting for on c, as a phrase to append to the node's address.
 func (c *conn) waitingFor() string {
 	switch {
 	case c.progress.lookingUp.Load():
-		return " has not been found: the lookup of its name is still under way"
+		return " has not been resolved: the DNS lookup is still in progress"
 	case !c.progress.connected.Load():
 		return " has not accepted the connection"
 	case !c.opened && c.loop.tls != nil:

@@ -174,7 +174,7 @@ func TestCloseReportsUndoneRelease(t *testing.T) {
 		for range 2 {
 			err := c.Close(background)
 			require.ErrorIs(t, err, client.ErrUnreleased)
-			require.ErrorContains(t, err, "(1 in all)")
+			require.ErrorContains(t, err, "(1 in total)")
 			require.ErrorContains(t, err, "says that there is no leader")
 		}
 	})

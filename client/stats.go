@@ -7,11 +7,11 @@ type Stats struct {
 	Acquires    int // pending acquires
 	Releases    int // pending releases
 	Held        int // unreleased grants that the client tracks; see Options.MaxHeld
-	Orphans     int // grants without a caller that the client is releasing; almost always 0
-	Connections int // connections that are dialling, open or closing
+	Orphans     int // unclaimed grants the client is releasing on its own; almost always 0
+	Connections int // connections that are dialing, open or closing
 
-	// The remaining fields are totals since New. They leave out an acquire whose context was done before the call, and
-	// every call that came after the shutdown had finished.
+	// The remaining fields are totals since New. They exclude acquires whose context was already done and calls made
+	// after shutdown completed.
 	Dials         uint64 // connection attempts
 	Granted       uint64 // acquires that were granted
 	TimedOut      uint64 // acquires whose wait expired while the lock was held
@@ -22,7 +22,8 @@ type Stats struct {
 	Indeterminate uint64 // requests that may have been sent and got no reply
 }
 
-// Stats returns a consistent snapshot. After Close it returns the final values, and for a nil or zero Client zeros.
+// Stats returns a consistent snapshot of the client's statistics. After Close, it returns the final values. For a nil
+// or zero Client, it returns the zero Stats.
 func (c *Client) Stats() Stats {
 	if c.check() != nil {
 		return Stats{}

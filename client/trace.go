@@ -25,9 +25,9 @@ import "context"
 //
 // Here tracer is a trace.Tracer and duration is a metric.Float64Histogram. For gauges, use [Client.Stats].
 //
-// The hook runs on the caller's goroutine, and a panic in it reaches the caller. That leaves no lock behind: the client
-// first releases a grant that the caller will now not get, and makes a release that the hook has interrupted. It does
-// not trace those releases.
+// The hook runs on the caller's goroutine, so a panic in the hook propagates to the caller. A panic does not leak a
+// lock: the client first releases any grant the caller will no longer receive, and still sends any release the panic
+// interrupted. These releases are not traced.
 type Trace func(ctx context.Context, op, key string) func(outcome string, err error)
 
 // startTrace calls the Trace hook, if any, and returns the function to call when the request ends. It never returns

@@ -57,7 +57,7 @@ func hostPortProblem(addr string) string {
 	host, port, _ := net.SplitHostPort(addr) // on error, port is empty and fails to parse
 	n, err := strconv.ParseUint(port, 10, 16)
 	if err != nil || host == "" || n == 0 {
-		return "not host:port, and there is no Options.Dial"
+		return "but must be host:port unless Options.Dial is set"
 	}
 	if _, err := netip.ParseAddr(host); err != nil && !isHostName(host) {
 		return "whose host is neither an IP address nor a host name"

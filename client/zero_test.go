@@ -18,7 +18,7 @@ func TestNoGrant(t *testing.T) {
 
 		for _, g := range []*client.Grant{none, {}} {
 			ending, err := g.Release(background)
-			require.EqualError(t, err, "client: release: there is no grant: check ok and the error of Acquire first")
+			require.EqualError(t, err, "client: release: no grant: check the ok and err results of Acquire first")
 			require.Equal(t, client.NotEnded, ending)
 
 			require.Empty(t, g.Key())
@@ -46,7 +46,7 @@ func TestNoFunctionAndNoTries(t *testing.T) {
 	withDefaults(t, 1, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		for _, do := range waysToDo {
 			_, err := do(c, background, "key", minute, nil)
-			require.EqualError(t, err, "client: the function of Do is nil")
+			require.EqualError(t, err, "client: nil function passed to Do")
 		}
 		_, _, err := client.Retry{Tries: -1}.Acquire(background, c, "key", minute)
 		require.EqualError(t, err, "client: Retry.Tries is -1, which is negative")

@@ -21,7 +21,7 @@ type nodeConn struct {
 	out      []byte     // replies waiting to be written
 	ended    bool       // the session is over, so out will not grow
 	answered bool       // the node has replied to a request
-	changed  *sync.Cond // signalled when out, ended or the node's Stall changes
+	changed  *sync.Cond // signaled when out, ended or the node's Stall changes
 }
 
 const (
@@ -76,8 +76,8 @@ func (s *Server) open(node int16, conn net.Conn) {
 	s.running.Go(func() { s.write(c, slot) })
 }
 
-// evict expels the oldest peer that has not authenticated, and returns its slot, or -1. So peers without the secret
-// keep a client out only if they open connsMax connections during its handshake.
+// evict disconnects the oldest unauthenticated peer and returns its slot, or -1 if there is none. To lock out a
+// legitimate client, peers without the secret would have to open connsMax connections during its handshake.
 func (s *Server) evict() int32 {
 	oldest := -1
 	for i, c := range s.conns {
@@ -94,7 +94,7 @@ func (s *Server) evict() int32 {
 	return int32(oldest)
 }
 
-// expel ends the session of a peer that has not authenticated.
+// expel ends an unauthenticated peer's session.
 func (s *Server) expel(c *nodeConn, slot int32, why string) {
 	if !c.ended {
 		s.refused(c.net, why)
@@ -165,7 +165,7 @@ func (s *Server) write(c *nodeConn, slot int32) {
 	if !c.ended {
 		s.state.Closed(slot)
 	}
-	if s.conns[slot] == c { // or else it was evicted
+	if s.conns[slot] == c { // if c was evicted, the slot may have been reused
 		s.conns[slot] = nil
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"ticketing/client/clienttest"
 )
 
-// A client finds the leader and gets its lock.
+// In this example, a client follows a redirect to the leader and acquires a lock.
 func Example() {
 	srv := clienttest.New(clienttest.Options{Nodes: 3})
 	defer srv.Close()

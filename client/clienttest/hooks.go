@@ -8,7 +8,8 @@ import (
 
 // Hooks instrument a client's I/O loop, for tests of the client itself. Any field may be nil.
 type Hooks struct {
-	// Tune is called before the core is created. It may change the core's options, most of which client.Options lacks.
+	// Tune is called before the core is created. It may change any core option, including ones that client.Options does
+	// not expose.
 	Tune func(core *demux.Options)
 	// Step is called after every step of the core. It must not modify core, or retain in or effects.
 	Step func(core *demux.Machine, now demux.Time, in *demux.Input, effects []demux.Effect)

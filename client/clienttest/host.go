@@ -8,7 +8,7 @@ import (
 	"ticketing/sim/engine/server"
 )
 
-// host implements server.Host without adding its methods to the API of Server. They are called with mu held.
+// host implements server.Host without adding methods to Server's public API. Its methods are called with mu held.
 type host Server
 
 func (d *host) Resolve(_ int32, m *wire.Message) int32 {

@@ -76,15 +76,15 @@ func (n *Network) HoldReplies(hold bool) {
 	}
 }
 
-// FailWrite makes the next write by any client fail with EPIPE. The write delivers at most its first sent bytes and
-// returns reported as its byte count.
+// FailWrite makes the next write by any client fail with EPIPE. sent limits the number of bytes actually delivered, and
+// reported is the byte count that Write returns.
 func (n *Network) FailWrite(sent, reported int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.failWrite = &fault{accepted: sent, fails: true, reported: reported}
 }
 
-// SetFaults replaces the network's fault configuration. Connections that are already half-open stay so.
+// SetFaults replaces the network's fault configuration. It does not repair connections that are already half-open.
 func (n *Network) SetFaults(f Faults) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

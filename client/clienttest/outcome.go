@@ -7,7 +7,7 @@ import (
 	"ticketing/model"
 )
 
-// AcquireOutcome converts the error of an acquire that returned no grant to its outcome in a history. It returns 0 if
+// AcquireOutcome converts the error from an unsuccessful acquire to the outcome to record in a history. It returns 0 if
 // err does not describe an outcome, as with an invalid argument.
 func AcquireOutcome(err error) model.Outcome {
 	switch {
@@ -23,9 +23,9 @@ func AcquireOutcome(err error) model.Outcome {
 	return 0
 }
 
-// ReleaseOutcome converts the results of Grant.Release to an outcome in a history. The client does not report how often
-// it sent the release, so tries is an estimate: 0 (never), 1 (once) or 2 (possibly more than once).
-// The checker needs no more detail.
+// ReleaseOutcome converts the results of Grant.Release to the outcome to record in a history. The client does not
+// report how many times it sent the release, so attempts is an estimate: 0 (never), 1 (once) or 2 (possibly more than
+// once). This is precise enough for the checker.
 func ReleaseOutcome(ending client.Ending, err error) (outcome model.Outcome, tries uint8) {
 	switch {
 	case ending == client.Released:

@@ -17,29 +17,29 @@ import (
 type Options struct {
 	Nodes      int    // number of nodes; default 1
 	TCP        bool   // listen on loopback TCP instead of in memory
-	Secret     string // what clients must authenticate with; may be empty
+	Secret     string // secret that clients authenticate with; may be empty
 	FirstToken uint64 // all granted tokens are higher than this
 
-	// LeasesRunOn makes a new leader take over what is left of each lease. By default it restarts them in full, so that
-	// a lease never ends while leaders change more often than it lasts.
+	// PreserveLeases makes a new leader honor each lease's remaining time. By default a new leader restarts every lease
+	// in full, so frequent leader changes can keep a lease from ever expiring.
 	LeasesRunOn bool
 
 	// Wire04 makes the server speak wire 0.4, without key sets, for clients other than package client. Nodes and
 	// Secret must then pass wire04.CheckCluster.
 	Wire04 bool
-	// Fingerprint names a cluster on wire 0.4. It defaults to wire04.DefaultFingerprint.
+	// Fingerprint identifies the cluster in wire 0.4. It defaults to wire04.DefaultFingerprint.
 	Fingerprint wire04.Fingerprint
 
 	// Listeners, if set, provides one listener per node and overrides Nodes and TCP. Server.Close closes them.
 	Listeners []net.Listener
-	// Addrs are the addresses that the nodes advertise. They default to those of the listeners.
+	// Addrs lists the addresses the nodes advertise. It defaults to the listeners' addresses.
 	Addrs []string
 
 	// Refused, if set, is called for each rejected connection. Calls are serialized. It must not block or call the
 	// Server.
 	Refused func(client net.Addr, why string)
 
-	// Observe, if set, is called for each event of the state machine, with the name of the event's key. It must not
+	// Observe, if set, is called with each state machine event and the name of the lock it refers to. It must not
 	// block, call the Server, or retain e.
 	Observe func(e *server.Event, key string)
 
@@ -58,7 +58,7 @@ const (
 )
 
 const (
-	connsMax = 1024    // limit on connections; a further one replaces one that has not authenticated, or is closed
+	connsMax = 1024    // limit on connections; further ones evict an unauthenticated peer or are closed
 	locksMax = 1 << 16 // limit on held locks; further acquires are Busy
 	queueMax = 1 << 16 // limit on queued acquires; further ones are Busy
 )
@@ -66,7 +66,7 @@ const (
 // A Server is a running Ticketing server with one or more nodes. It is safe for concurrent use.
 type Server struct {
 	Addrs   []string // advertised address of each node
-	Network *Network // the network that clients configured by ClientOptions use
+	Network *Network // carries the connections of clients created from ClientOptions
 
 	opts      Options
 	listeners []net.Listener
@@ -89,7 +89,7 @@ type Server struct {
 // Status is a snapshot of a Server's state and counters.
 type Status struct {
 	Leader  int // index of the leader, or -1 if there is none
-	Leaders int // number of times that a node has become leader
+	Leaders int // number of times any node has become leader
 	Locks   int // number of locks currently held
 
 	Granted, Denied    uint64 // total acquires, by result
@@ -175,8 +175,8 @@ func (s *Server) listen() {
 	}
 }
 
-// ClientOptions returns options for a client of s. Their Grace is a generous 10s, so that a loaded machine does not
-// make requests Indeterminate.
+// ClientOptions returns options for connecting a client to s. It sets Grace to a generous 10s so that requests do not
+// become Indeterminate on a heavily loaded machine.
 func (s *Server) ClientOptions() client.Options {
 	return client.Options{Addrs: s.Addrs, Secret: s.opts.Secret, Dial: s.Network.Dial, Grace: 10 * time.Second}
 }

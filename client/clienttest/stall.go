@@ -1,10 +1,10 @@
 package clienttest
 
-// A Stall is the stage of a connection from which a node hangs. It stops reading, but keeps the connection open,
-// except that it still drops a client that has not authenticated after 10s.
+// A Stall is the connection stage at which a node hangs. A hung node stops reading but keeps the connection open,
+// although it still drops clients that fail to authenticate within 10s.
 type Stall uint8
 
-// The stalls, in the order in which a connection reaches them.
+// Stall stages, in the order a connection reaches them.
 const (
 	NoStall         Stall = iota // the node works normally
 	BeforeChallenge              // the node accepts connections and sends nothing
@@ -12,8 +12,8 @@ const (
 	AfterHandshake               // the node answers the first request, normally the leader check, and reads no more
 )
 
-// SetStall makes a node hang on all connections, present and future, once they reach the given stage. A read that is
-// already waiting still takes its bytes, but does not execute them. NoStall lets the node resume. SetStall panics if
+// SetStall makes a node hang on all current and future connections once they reach the given stage. A read already in
+// progress still consumes data, but the node does not process it. NoStall lets the node resume. SetStall panics if
 // there is no such node.
 func (s *Server) SetStall(node int, stall Stall) {
 	s.lock()
@@ -26,7 +26,7 @@ func (s *Server) SetStall(node int, stall Stall) {
 	}
 }
 
-// stage returns how far a connection has come since its challenge. Server.mu must be held.
+// stage returns the stage c has reached, assuming its challenge was sent. Server.mu must be held.
 func (c *nodeConn) stage() Stall {
 	if c.answered {
 		return AfterHandshake

@@ -8,8 +8,8 @@ import (
 const (
 	second = Time(time.Second)
 
-	// serverSecond is the time that the client allows for each second of the wait in a frame. The server times that
-	// wait, and its clock may run a little slow.
+	// serverSecond is how long the client allows for each second of an acquire's wait. It includes a 0.1% margin
+	// because the server times the wait and its clock may run slightly slow.
 	serverSecond = second + second/1000
 )
 
@@ -57,17 +57,16 @@ func (m *Machine) roundUpToSeconds(millis uint32) uint16 {
 	return uint16((millis + 999) / 1000)
 }
 
-// wireWait returns the wait, in seconds, for the frame of an acquire that is written now. That is what remains of the
-// caller's wait after the time in the queue, rounded up.
+// wireWait returns the wait to encode in r's acquire frame: the caller's remaining wait, rounded up to whole seconds.
 func (m *Machine) wireWait(r *request) uint16 {
 	wait := (r.waitEnd - m.now + second - 1) / second
-	// The server should give up one grace period before the caller's deadline. Its T then arrives in time, and the
-	// caller gets TimedOut instead of Indeterminate (rule deadline).
+	// Make the server give up one grace period before the caller's deadline, so that its reply arrives in time and the
+	// caller sees TimedOut instead of Indeterminate (rule deadline).
 	if limit := (r.deadline - m.now - Time(m.opts.Grace)) / serverSecond; limit < wait {
 		m.count(probeDeadlineCapped)
 		wait = limit
 	}
-	// On the wire, a wait of 0 means for ever.
+	// On the wire, 0 means wait forever.
 	if wait < 1 {
 		m.count(probeDeadlineMinimumWait)
 		wait = 1

@@ -18,7 +18,7 @@ const (
 	numClasses
 )
 
-// backoffClass maps the reason why a connection ended to the class of the backoff that follows.
+// backoffClass maps each disconnect reason to its backoff class.
 var backoffClass = [NumReasons]uint8{
 	ReasonMoved:     classMoved,
 	ReasonNoLeader:  classNoLeader,
@@ -35,8 +35,7 @@ var backoffClass = [NumReasons]uint8{
 	ReasonShut:      classOwn,
 }
 
-// scheduleRedial decides, after connection c has ended, where the next dial goes, how long it may take, and when it may
-// start.
+// scheduleRedial chooses the address, timeout and earliest start time for the next dial after c ends.
 func (m *Machine) scheduleRedial(c *conn, reason Reason) {
 	m.chooseNextNode(c, reason)
 	if reason == ReasonDial {
@@ -45,25 +44,26 @@ func (m *Machine) scheduleRedial(c *conn, reason Reason) {
 	m.delayNextDial(c, reason)
 }
 
-// blameless reports whether the end of c says nothing against its node (rule proven). That is so if a caller's cancel
-// closed it, unless a reply had been overdue: callers that keep cancelling must not tie the client to a broken node.
+// blameless reports whether c closed through no fault of its node, that is, because a caller cancelled (rule proven). A
+// connection that had an overdue reply is never blameless; otherwise repeated cancellations could pin the client to a
+// broken node.
 func (c *conn) blameless(reason Reason) bool { return reason == ReasonCancel && !c.hadOverdue }
 
 // chooseNextNode updates the leader hint and the round-robin cursor after connection c has ended.
 func (m *Machine) chooseNextNode(c *conn, reason Reason) {
-	// A hint that led to no reply is not followed by another (rule one-hint). Otherwise two nodes that name each other
-	// as the leader would keep the client from trying a third.
+	// If following a leader hint produced no reply, ignore the next hint (rule one-hint). Otherwise two nodes that
+	// redirect to each other would keep the client from ever trying a third.
 	if c.hinted && !c.proven {
 		m.count(probeOneHintUnproven)
 		m.hint = 0
 	}
 
-	// The node has done nothing wrong, so the client returns to it.
+	// Redial the same node if it was not at fault.
 	if c.blameless(reason) {
 		m.cursor = c.addr
 	}
 
-	// A shutdown has no time to give a silent node a second chance before the others have had theirs.
+	// Time is short during shutdown, so try the other nodes before redialing an unresponsive one.
 	silent := reason == ReasonDial || reason == ReasonDeadline || reason == ReasonStall
 	if m.draining && silent && m.cursor == c.addr {
 		m.count(probeShutDownNextNode)
@@ -71,26 +71,28 @@ func (m *Machine) chooseNextNode(c *conn, reason Reason) {
 	}
 }
 
-// delayNextDial starts the backoff after connection c has ended, and counts the failure so that the next backoff of the
-// same class is longer (rule pacing).
+// delayNextDial starts the backoff after c ends and counts the failure, so that the next backoff in the same class is
+// longer (rule pacing).
 func (m *Machine) delayNextDial(c *conn, reason Reason) {
 	class := backoffClass[reason]
 	backoff := m.backoffOf(class)
 	d, capped := backoff.delay(m.failures[class])
 	if capped {
-		// A higher count would not change the delay. It would only give states that behave alike different encodings.
+		// Stop counting. A higher count would not change the delay, but would make equivalent states look different to
+		// the model checker.
 		m.count(probePacingCapped)
 	} else if !c.blameless(reason) && !m.draining {
-		// A cancel is no failure of the node, and a shutdown has no time for a backoff that grows.
+		// The backoff does not grow after a cancellation, which is not the node's fault, or during shutdown, when time
+		// is short.
 		m.failures[class]++
 	}
 
-	// The dial of c has set both times DialSpacing ahead, and a shorter backoff must not undo that.
+	// Take the maximum so that a short backoff cannot undercut the DialSpacing delay set when c was dialed.
 	m.dialAfter = max(m.dialAfter, after(m.now, m.jitter(d)))
 	m.baseDialAfter = max(m.baseDialAfter, after(m.now, m.jitter(Time(backoff.Base))))
 }
 
-// backoffOf returns the Backoff that now applies to a class.
+// backoffOf returns the Backoff currently in effect for class.
 func (m *Machine) backoffOf(class uint8) Backoff {
 	b := &m.opts.Backoff
 	byClass := [numClasses]Backoff{
@@ -104,8 +106,8 @@ func (m *Machine) backoffOf(class uint8) Backoff {
 	}
 	backoff := byClass[class]
 
-	// One node with the wrong secret must not keep the client from the others for long (rule wrong-secret). So until
-	// all have refused, the cap is lowered to that for a lost connection, though not below the Base.
+	// A single node with the wrong secret must not cause long delays in reaching the others (rule wrong-secret). Until
+	// every node has rejected the secret, lower the cap to Lost.Cap, but not below Auth.Base.
 	if class == classAuth && !m.allRefused() {
 		backoff.Cap = min(b.Auth.Cap, max(b.Auth.Base, b.Lost.Cap))
 	}
@@ -121,9 +123,9 @@ func (b Backoff) delay(earlier uint8) (d Time, capped bool) {
 	return min(d, Time(b.Cap)), d >= Time(b.Cap)
 }
 
-// jitter returns a pseudorandom delay in [d/2, d], so that clients that failed together do not all dial together. It
-// uses output g of SplitMix64 seeded with Options.Jitter, where g is the generation of the next dial, and so needs no
-// state of its own.
+// jitter returns a pseudorandom delay in [d/2, d], so that clients that failed together do not all redial together. To
+// stay stateless, it uses the gth output of SplitMix64 seeded with Options.Jitter, where g is the next dial's
+// generation.
 func (m *Machine) jitter(d Time) Time {
 	if m.opts.Jitter == 0 {
 		return d
@@ -137,18 +139,18 @@ func (m *Machine) jitter(d Time) Time {
 	return half + Time(x%uint64(half+1))
 }
 
-// handleError handles E: it closes the connection with the Reason for the frame's code (rules backoff, fatal). The text
-// of an unknown code is not passed on, so that it cannot end up in an error or a log (rule redact).
+// handleError handles an error frame (E) by closing the connection with the corresponding Reason (rules backoff,
+// fatal). Unknown codes are discarded so that they cannot end up in an error or a log (rule redact).
 func (m *Machine) handleError(c *conn, code []byte) {
 	switch string(code) {
 	case wire.CodeNoLeader:
 		m.count(probeBackoffNoLeader)
 		m.hint = 0
 
-		// The limit of a dial shrinks again. Otherwise, during a long election, one silent node would hold up each
-		// round of the addresses for longer than the last. But a follower that is cut off says no_leader too, while
-		// there is a leader that may be slow to admit clients. So the limit keeps what it had when a dial to a leader
-		// hint last timed out.
+		// Shrink the dial timeout. Otherwise, during a long election, one unresponsive node would make each pass over
+		// the addresses slower than the last. Do not reset it completely, though: no_leader may come from a partitioned
+		// follower while the real leader is just slow to admit clients. Keep the value from the last timed-out dial to
+		// a hinted leader.
 		m.dialDoublings = m.hintDoublings
 		m.closeCurrent(ReasonNoLeader)
 	case wire.CodeNotActive:
@@ -165,13 +167,13 @@ func (m *Machine) handleError(c *conn, code []byte) {
 	}
 }
 
-// SecretRefused reports whether a node has refused the secret since a leader check was last answered.
+// SecretRefused reports whether any node has rejected the secret since the last successful leader check.
 func (m *Machine) SecretRefused() bool { return m.refusals != 0 }
 
-// allRefused reports whether every node has refused the secret since a leader check was last answered.
+// allRefused reports whether every node has rejected the secret since the last successful leader check.
 func (m *Machine) allRefused() bool { return bits.OnesCount64(m.refusals) == len(m.opts.Addrs) }
 
-// failIfAllRefused fails the queued requests once every node has refused the secret (rule wrong-secret).
+// failIfAllRefused fails all queued requests if every node has rejected the secret (rule wrong-secret).
 func (m *Machine) failIfAllRefused() {
 	if !m.allRefused() {
 		return

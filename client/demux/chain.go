@@ -1,7 +1,7 @@
 package demux
 
-// chain holds one doubly linked list of slots for each side. A slot is the index of a value in a slab. It is in at most
-// one of the lists, and slot 0 means none.
+// chain is a pair of doubly linked lists, one for releases and one for acquires. The elements are slots, which are
+// indexes into a slab. Each slot is in at most one list, and slot 0 means none.
 //
 // With container/list, which allocates every element, BenchmarkAcquireRelease takes 17 to 34% longer and
 // BenchmarkCopyFrom four times as long.
@@ -10,7 +10,7 @@ type chain struct {
 	ends  [numSides]ends
 }
 
-// neighbors holds the slots before and after one slot in its list.
+// neighbors holds a slot's list links.
 type neighbors struct {
 	prev int32 `state:"derived: next"`
 	next int32
@@ -28,7 +28,7 @@ func (c *chain) len(s side) int        { return int(c.ends[s].n) }
 func (c *chain) next(slot int32) int32 { return c.links[slot].next }
 func (c *chain) prev(slot int32) int32 { return c.links[slot].prev }
 
-// push appends slot to the list of side s.
+// push appends slot to the list for side s.
 func (c *chain) push(s side, slot int32) {
 	for int(slot) >= len(c.links) {
 		c.links = append(c.links, neighbors{})
@@ -45,7 +45,7 @@ func (c *chain) push(s side, slot int32) {
 	e.n++
 }
 
-// remove unlinks slot, which must be in the list of side s.
+// remove unlinks slot, which must be in the list for side s.
 func (c *chain) remove(s side, slot int32) {
 	e := &c.ends[s]
 	at := c.links[slot]
@@ -72,8 +72,7 @@ func (c *chain) copyFrom(src *chain) {
 	c.ends = src.ends
 }
 
-// slots yields the slots of both sides in order, releases first. The loop may remove the slot that it is given, but no
-// other.
+// slots yields every slot in order, releases first and then acquires. The loop body may remove only the current slot.
 func (c *chain) slots(yield func(slot int32) bool) {
 	for s := range numSides {
 		for slot := c.head(s); slot != 0; {

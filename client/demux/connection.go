@@ -1,7 +1,7 @@
 package demux
 
-// conn is the slot that a connection occupies from its dial until its InputClosed. At most one conn is dialing or open,
-// and that one is the current connection.
+// conn holds a connection's state from dial until InputClosed. At most one conn, called the current connection, is
+// dialing or open at a time.
 type conn struct {
 	gen           Generation
 	state         connState
@@ -11,19 +11,18 @@ type conn struct {
 	handshakeDone bool  // the first leader check was answered (rule handshake)
 	proven        bool  // a request was answered (rule proven)
 	hadOverdue    bool  // a reply has been overdue on this connection; never cleared
-	superseded    bool  // an L has named another node since a leader check was last answered
+	superseded    bool  // a notice named a different leader since the last successful leader check
 
-	// checkBy is when the answer to a leader check is due, or Never if none is expected. Until the handshake is done,
-	// it is the time limit of the whole dial. For a later check it is at first the time at which the answer becomes
-	// overdue. Once checkOverdue is set, it is the time at which the answer becomes missing. Replies to requests can
-	// then postpone it, but not beyond checkLimit.
+	// checkBy is the deadline for the leader check's reply, or Never if none is expected. During the handshake, it is
+	// the deadline for the whole dial. For later checks, it is when the reply becomes overdue or, once checkOverdue is
+	// set, when the reply is declared missing. Replies to requests can extend that last deadline up to checkLimit.
 	checkBy      Time
 	checkLimit   Time
 	checkOverdue bool
 
-	worksUntil   Time // until when the latest reply to a request keeps overdue replies from being missing
-	heartbeatDue Time // when the silence of the node calls for a leader check; see Machine.heartbeatAt
-	leaveAt      Time // when a shutdown gives up on this node if it stays silent; see Machine.mayLeave
+	worksUntil   Time // overdue replies are tolerated until this time because another reply arrived
+	heartbeatDue Time // when to send a leader check if the node stays silent; see Machine.heartbeatAt
+	leaveAt      Time // when shutdown gives up on this node if it stays silent; see Machine.mayFailOver
 
 	writing bool       // one write is outstanding
 	length  int        // size of the write in bytes
@@ -43,8 +42,8 @@ const (
 	closing                  // ended, but still waiting for InputClosed and for the result of any outstanding write
 )
 
-// frameRef refers to a request in a write. A reply can settle the request before the write's result arrives, and a new
-// request can then take the slot. In either case the slot no longer has the sequence number seq.
+// frameRef refers to a request in an outstanding write. A reply can settle the request before the write returns,
+// freeing its slot for reuse, so seq is used to detect stale references.
 type frameRef struct {
 	slot int32
 	seq  uint64
@@ -58,7 +57,7 @@ func (m *Machine) current() *conn {
 	return &m.conns[m.cur-1]
 }
 
-// connection returns the connection of a generation, or nil if it is gone (rule generations).
+// connection returns the connection with generation gen, or nil if it no longer exists (rule generations).
 func (m *Machine) connection(gen Generation) *conn {
 	if c := m.current(); c != nil && c.gen == gen {
 		return c
@@ -72,7 +71,7 @@ func (m *Machine) connection(gen Generation) *conn {
 	return nil
 }
 
-// hasQueued reports whether a request or a lane entry is waiting to be written.
+// hasQueued reports whether a request or an orphan release is waiting to be written.
 func (m *Machine) hasQueued() bool {
 	return m.pending.queue.len(releases) > 0 || m.pending.queue.len(acquires) > 0 || m.lane.queued > 0
 }
@@ -125,29 +124,29 @@ func (m *Machine) dialLimit() Time {
 	return min(Time(m.opts.DialTimeout)<<m.dialDoublings, Time(m.opts.DialTimeoutMax))
 }
 
-// growDialLimit doubles the time limit of later dials, up to DialTimeoutMax, after the dial of c has timed out.
+// growDialLimit doubles the dial timeout, up to DialTimeoutMax, after dialing c timed out.
 //
-// With a fixed limit, a client would never connect if resolving the name took a little longer than that limit. Nor
-// would it get into a busy node that admits clients one after the other: it would give up before its turn, and start
-// again at the end of the line.
+// With a fixed timeout, the client could never connect if DNS resolution always took slightly longer. It could also
+// starve at a busy node that admits clients one at a time, by repeatedly giving up before its turn and rejoining the
+// back of the queue.
 func (m *Machine) growDialLimit(c *conn) {
 	if m.dialLimit() < Time(m.opts.DialTimeoutMax) {
 		m.count(probeDeadlineDialGrows)
 		m.dialDoublings++
 	}
 	if c.hinted {
-		// The node is said to be the leader, and may need this much time. So E no_leader from another node must not
-		// take it back.
+		// This node is reportedly the leader and may need the longer timeout, so do not let a no_leader error from
+		// another node reset it.
 		m.hintDoublings = m.dialDoublings
 	}
 }
 
-// reset makes the slot vacant, and keeps its buffers for the next connection.
+// reset marks the slot vacant but keeps its buffers for the next connection.
 func (c *conn) reset() {
 	*c = conn{frames: c.frames[:0], buf: c.buf[:0], partial: c.partial[:0]}
 }
 
-// opened handles InputOpened. It ignores a dial that succeeds after the core has given it up.
+// opened handles InputOpened. It ignores a dial that succeeds after the core abandoned it.
 func (m *Machine) opened(c *conn) {
 	if c.state != dialing {
 		m.count(probeGenerationsStale)
@@ -157,47 +156,50 @@ func (m *Machine) opened(c *conn) {
 	m.postponeLeaving(c)
 }
 
-// closeCurrent tells the I/O loop to close the current connection, and treats it as ended from now on. The EffectClose
-// comes before the outcomes of the requests that end with it.
+// closeCurrent tells the I/O loop to close the current connection and immediately treats it as ended. It emits
+// EffectClose before the outcomes of any requests that fail as a result.
 func (m *Machine) closeCurrent(reason Reason) {
 	c := m.current()
 	m.emit(Effect{Kind: EffectClose, Gen: c.gen, Reason: reason})
 	m.endConnection(c, reason)
 }
 
-// isCarried reports whether r is writing or sent on a connection that has not ended.
+// isCarried reports whether r is in flight on the current connection.
 func (m *Machine) isCarried(r *request) bool {
 	c := m.current()
 	return c != nil && c.gen == r.gen
 }
 
-// closeCarrier closes the connection that carries r, unless it has ended already.
+// closeCarrier closes the connection carrying r, if it is still open.
 func (m *Machine) closeCarrier(r *request, reason Reason) {
 	if m.isCarried(r) {
 		m.closeCurrent(reason)
 	}
 }
 
-// closed handles InputClosed, the last input of a generation, and frees the slot of c.
+// closed handles InputClosed, a connection's final input, and frees c's slot.
 func (m *Machine) closed(c *conn) {
 	if c == m.current() {
-		// The core has not closed this connection, so the peer or the network has.
+		// The core did not request this close, so the peer or the network caused it.
 		if len(c.partial) > 0 {
 			m.count(probeRestDroppedMidFrame)
 		}
 		m.endConnection(c, ReasonLost)
 	}
 	if c.writing {
-		// The result of the write will never come. Any of its bytes may have left, so all count as accepted.
+		// The write's result will never arrive, so conservatively assume that every byte was sent.
 		m.wrote(c, c.length, true)
 	}
 	c.reset()
 	m.used--
 }
 
-// endConnection marks the current connection c as ended, disposes of its requests and schedules the next dial. Sent
-// acquires become Indeterminate (rule ends-sent). Releases and lane entries are requeued (rules release-again, lane).
-// Requests being written wait for the write's result. Held grants are unaffected (rule close-proves-nothing).
+// endConnection marks the current connection c as ended, deals with its requests and schedules the next dial:
+//
+//   - Sent acquires become Indeterminate (rule ends-sent).
+//   - Releases, including orphan releases, are requeued (rules release-again, lane).
+//   - Requests still being written wait for the write's result.
+//   - Held grants are unaffected (rule close-proves-nothing).
 func (m *Machine) endConnection(c *conn, reason Reason) {
 	m.countEnded(c, reason)
 	m.cur = 0
@@ -217,8 +219,8 @@ func (m *Machine) endConnection(c *conn, reason Reason) {
 	m.scheduleRedial(c, reason)
 }
 
-// endSent handles a sent request whose connection has ended: a release is retried if possible, and an acquire ends as
-// Indeterminate. It reports whether the request was put back to be sent again.
+// endSent handles a sent request whose connection closed. A release is retried if possible, and an acquire becomes
+// Indeterminate. It reports whether the request was requeued.
 func (m *Machine) endSent(slot int32) bool {
 	if m.pending.reqs.at(slot).side == releases {
 		return m.retryRelease(slot)
@@ -235,7 +237,7 @@ func (m *Machine) expireConnection(by Time) {
 		return
 	}
 
-	// The first leader check must be answered within the limit of the dial. Only a later one gets more time.
+	// The handshake's leader check must finish within the dial timeout. Only later checks can be extended.
 	if c.handshakeDone && c.checkBy <= by {
 		m.extendCheck(c)
 	}
@@ -245,8 +247,8 @@ func (m *Machine) expireConnection(by Time) {
 	}
 }
 
-// extendCheck gives a leader check whose time is up as much more time as a release would get (rule overdue). The first
-// time, the answer becomes overdue. After that, it is awaited only while the connection delivers replies to requests.
+// extendCheck extends an expired leader check's deadline in the same way as a release's (rule overdue). The first
+// expiry marks the reply overdue. After that, the deadline is extended only while other replies keep arriving.
 func (m *Machine) extendCheck(c *conn) {
 	if c.checkOverdue {
 		c.checkBy = max(c.checkBy, m.awaitedUntil(c.checkLimit))
@@ -259,9 +261,9 @@ func (m *Machine) extendCheck(c *conn) {
 	c.checkLimit = m.missingAtLatest()
 }
 
-// connectionTimer returns when the current connection c times out, or Never, and the reason to close it with. That is
-// the earliest of three times: the limit of the dial or of a later leader check, the end of the silence that a shutdown
-// tolerates, and the limit of the outstanding write.
+// connectionTimer returns when the current connection c times out, or Never, and the reason to report when closing it.
+// The time is the earliest of the dial or leader check deadline, the shutdown failover deadline, and the write
+// deadline.
 func (m *Machine) connectionTimer(c *conn) (Time, Reason) {
 	at, reason := c.checkBy, ReasonDial
 	if c.handshakeDone {

@@ -1,7 +1,6 @@
 package demux
 
-// timer is the entry of one request in the min-heap pending.timers. A request has at most one timer, which is set to
-// the next of its limits.
+// timer is an entry in the pending.timers min-heap. Each request has at most one timer, set to its next deadline.
 type timer struct {
 	at   Time
 	seq  uint64
@@ -21,7 +20,7 @@ func (a *timer) before(b *timer) bool {
 	return a.seq < b.seq
 }
 
-// earliest returns the time of the first timer of any request, or Never.
+// earliest returns when the next request timer fires, or Never.
 func (p *pending) earliest() Time {
 	if len(p.timers) == 0 {
 		return Never
@@ -29,7 +28,7 @@ func (p *pending) earliest() Time {
 	return p.timers[0].at
 }
 
-// arm sets or replaces the timer of a request. It fires at the given time or the caller's deadline, whichever is first.
+// arm sets a request's timer to the given time or the caller's deadline, whichever is earlier.
 func (p *pending) arm(slot int32, at Time) {
 	r := p.reqs.at(slot)
 	if r.timer == 0 {
@@ -42,7 +41,7 @@ func (p *pending) arm(slot int32, at Time) {
 	p.sift(i)
 }
 
-// disarm removes the timer of a request, if it has one.
+// disarm removes a request's timer, if any.
 func (p *pending) disarm(slot int32) {
 	i := int(p.reqs.at(slot).timer) - 1
 	if i < 0 {
@@ -50,7 +49,7 @@ func (p *pending) disarm(slot int32) {
 	}
 	p.reqs.at(slot).timer = 0
 
-	// The heap's last timer fills the gap, unless it is the one that is removed.
+	// Fill the gap with the heap's last timer, unless that is the one being removed.
 	last := len(p.timers) - 1
 	moved := p.timers[last]
 	p.timers = p.timers[:last]
@@ -61,8 +60,8 @@ func (p *pending) disarm(slot int32) {
 	p.sift(i)
 }
 
-// sift restores the heap order after the timer at i has changed, by moving that timer up or down. It is written out
-// because with heap.Fix from container/heap, BenchmarkAcquireRelease takes 18% longer at 1,000 pending requests.
+// sift restores heap order after the timer at index i changes. It is hand-written because container/heap's Fix makes
+// BenchmarkAcquireRelease 18% slower with 1,000 pending requests.
 func (p *pending) sift(i int) {
 	t := p.timers[i]
 	for i > 0 {
@@ -91,7 +90,7 @@ func (p *pending) sift(i int) {
 	p.place(i, t)
 }
 
-// place stores t at position i of the heap, and records that position in its request.
+// place stores t at heap index i and updates its request's back-reference.
 func (p *pending) place(i int, t timer) {
 	p.timers[i] = t
 	p.reqs.at(t.slot).timer = int32(i) + 1

@@ -1,7 +1,7 @@
 package demux
 
-// takeAddr returns the address for a new dial, as an index into Options.Addrs. It uses up the leader hint if there is
-// one (rule one-hint). Otherwise it takes the address at the round-robin cursor, and advances the cursor.
+// takeAddr returns the next address to dial, as an index into Options.Addrs. It consumes the leader hint if there is
+// one (rule one-hint) and otherwise picks the next address in round-robin order.
 func (m *Machine) takeAddr() (addr int32, hinted bool) {
 	if m.hint != 0 {
 		m.count(probeOneHintDialled)
@@ -17,8 +17,8 @@ func (m *Machine) takeAddr() (addr int32, hinted bool) {
 
 func (m *Machine) advanceCursor() { m.cursor = (m.cursor + 1) % int32(len(m.opts.Addrs)) }
 
-// addrIndex returns the index of the configured address that equals addr byte for byte, or -1. Only such an address can
-// become the leader hint, so that a server cannot make the client send its digest anywhere else (rule redact).
+// addrIndex returns the index of the configured address that exactly matches addr, or -1. Only configured addresses can
+// become leader hints, so a server cannot trick the client into sending its digest elsewhere (rule redact).
 func (m *Machine) addrIndex(addr []byte) int32 {
 	for i, a := range m.opts.Addrs {
 		if a == string(addr) {
@@ -28,8 +28,8 @@ func (m *Machine) addrIndex(addr []byte) int32 {
 	return -1
 }
 
-// handleMoved handles M, a redirect to addr (rule moved). It closes the connection, and makes addr the leader hint if
-// that is another configured node.
+// handleMoved handles a redirect (M) by closing the connection (rule moved). If addr is another configured node, it
+// becomes the leader hint.
 func (m *Machine) handleMoved(c *conn, addr []byte) {
 	switch i := m.addrIndex(addr); i {
 	case -1:
@@ -41,16 +41,16 @@ func (m *Machine) handleMoved(c *conn, addr []byte) {
 		m.hint = i + 1
 	}
 
-	// The address is attached to the EffectClose, so that the I/O loop can tell callers which node the client is trying
-	// to reach. That effect is the first of those that closeCurrent emits.
+	// Attach the address to the EffectClose, which is the first effect closeCurrent emits, so that the I/O loop can
+	// tell callers which node the client is trying to reach.
 	at := len(m.effects)
 	m.closeCurrent(ReasonMoved)
 	m.effects[at].Data = addr
 }
 
-// handleNotice handles L, which names addr as the new leader (rule notice). The connection stays open. But if addr is
-// another configured node, it becomes the leader hint, and the connection carries no more requests until it passes a
-// new leader check (rule one-hint).
+// handleNotice handles a notice (L) announcing addr as the new leader (rule notice). The connection stays open. If addr
+// is another configured node, it becomes the leader hint, and new requests are held back until the connection passes
+// another leader check (rule one-hint).
 func (m *Machine) handleNotice(c *conn, addr []byte) {
 	switch i := m.addrIndex(addr); i {
 	case -1:

@@ -2,15 +2,15 @@ package demux
 
 import "math/bits"
 
-// index is a multimap from nonzero keys to slots. Its keys are numbers such as tokens and OpIDs, not the keys of locks.
-// The slots of a key are unordered, and are visited like this:
+// index is a multimap from nonzero integer keys, such as tokens and OpIDs, to slots. To visit a key's slots, in no
+// particular order:
 //
 //	for i := x.first(key); i >= 0; i = x.next(key, i) {
 //		use(x.at(i))
 //	}
 //
-// It is a hash table with linear probing: a pair is stored in the first free cell at or after the home position of its
-// key, so a search can stop at the first free cell.
+// It is a hash table with linear probing: each pair is stored in the first free cell at or after its key's home
+// position, so a search can stop at the first free cell.
 //
 // With a built-in map, BenchmarkAcquireRelease takes 15 to 25% longer and BenchmarkCopyFrom four times as long.
 type index struct {
@@ -36,10 +36,10 @@ func (x *index) first(key uint64) int {
 // next returns the position of the next cell with key after position pos, or -1.
 func (x *index) next(key uint64, pos int) int { return x.seek(key, (pos+1)&(len(x.cells)-1)) }
 
-// at returns the slot at a position that first or next has returned.
+// at returns the slot at a position returned by first or next.
 func (x *index) at(pos int) int32 { return x.cells[pos].slot }
 
-// find returns the slot of a key that has at most one, or 0 if it has none.
+// find returns the slot for key, or 0 if there is none. The key must map to at most one slot.
 func (x *index) find(key uint64) int32 {
 	pos := x.first(key)
 	if pos < 0 {
@@ -48,7 +48,7 @@ func (x *index) find(key uint64) int32 {
 	return x.at(pos)
 }
 
-// seek returns the position of the first cell with key from position i on, or -1 if a free cell comes first.
+// seek scans forward from position i and returns the position of key, or -1 if it reaches a free cell first.
 func (x *index) seek(key uint64, i int) int {
 	for ; x.cells[i].key != 0; i = (i + 1) & (len(x.cells) - 1) {
 		if x.cells[i].key == key {
@@ -58,8 +58,8 @@ func (x *index) seek(key uint64, i int) int {
 	return -1
 }
 
-// home returns the position where the search for key begins. It uses Fibonacci hashing: it multiplies key by 2^64
-// divided by the golden ratio, and keeps as many of the top bits as a position has.
+// home returns the position where the search for key begins. It uses Fibonacci hashing: multiply by 2^64 divided by the
+// golden ratio and keep the top log2(len(x.cells)) bits.
 func (x *index) home(key uint64) int {
 	return int(key * 0x9e3779b97f4a7c15 >> bits.LeadingZeros64(uint64(len(x.cells)-1)))
 }
@@ -73,7 +73,7 @@ func (x *index) insert(key uint64, slot int32) {
 	x.n++
 }
 
-// put stores a pair in the first free cell from its home position on, without counting it.
+// put stores a pair in the first free cell at or after its home position. It does not update x.n.
 func (x *index) put(key uint64, slot int32) {
 	i := x.home(key)
 	for x.cells[i].key != 0 {
@@ -82,7 +82,7 @@ func (x *index) put(key uint64, slot int32) {
 	x.cells[i] = cell{key: key, slot: slot}
 }
 
-// grow doubles the number of cells, and stores all pairs anew.
+// grow doubles the table size and rehashes all pairs.
 func (x *index) grow() {
 	old := x.cells
 	x.cells = make([]cell, max(minCells, 2*len(old)))
@@ -100,9 +100,9 @@ func (x *index) remove(key uint64, slot int32) {
 		i = x.next(key, i)
 	}
 
-	// Cell i is now a gap, at which the search for a later cell could stop too early. So a later cell j moves into the
-	// gap if its search passes through it, that is, if j is at least as far from its home as from i. That leaves a new
-	// gap at j. The mask makes the distances wrap around the end of the table.
+	// Leaving a gap at i could end later searches too early, so shift subsequent cells back. Cell j moves into the gap
+	// if its probe sequence passes through i, that is, if j is at least as far from its home as from i. The gap then
+	// moves to j. The mask handles wraparound.
 	mask := len(x.cells) - 1
 	for j := (i + 1) & mask; x.cells[j].key != 0; j = (j + 1) & mask {
 		if home := x.home(x.cells[j].key); (j-home)&mask >= (j-i)&mask {

@@ -12,50 +12,50 @@ import (
 // Options configures a core. Addrs is required; any other zero field takes its default. Tables
 // grow on demand up to their limits (rules own-capacity, lane, held-grant). Durations range from 1ns to 1h.
 //
-// For the fields that client.Options has too, that documents the default and how to choose another value.
+// For fields shared with client.Options, see that type for defaults and tuning advice.
 type Options struct {
 	// Addrs lists the servers in dialing order, and is also the allowlist for leader hints (rule one-hint). It holds 1
 	// to MaxAddrs distinct addresses that satisfy wire.CheckAddr.
 	Addrs []string
-	// Secret answers the challenge of every connection (rule handshake). It may be empty. It never appears in an error,
-	// log or dump (rule redact).
+	// Secret is used to answer each connection's challenge (rule handshake). It may be empty. It never appears in an
+	// error, log or dump (rule redact).
 	Secret string
-	// OwnerBase is added to a counter, modulo 2^64, to form the owner of each acquire (rule owners). Choose it at
-	// random for each client, so that their ranges of owners do not overlap.
+	// OwnerBase is added to a counter, modulo 2^64, to form each acquire's owner (rule owners). Choose it at random so
+	// that different clients' owner ranges do not overlap.
 	OwnerBase uint64
 	// Jitter seeds the backoff jitter. Zero disables jitter.
 	Jitter uint64
-	// First is the initial value of the counters that number owners, generations and requests, at most MaxFirst.
-	// Simulations set it to test a client that has been running for a very long time.
+	// First is the initial value of the owner, generation and request counters, at most MaxFirst. Simulations set it to
+	// mimic a client that has been running for a very long time.
 	First uint64
 
-	// MaxAcquires limits pending acquires, kept waiters included: 1 to 2^20.
+	// MaxAcquires limits pending acquires, including unanswered ones whose calls have returned: 1 to 2^20.
 	MaxAcquires int
 	// MaxReleases limits pending release calls that do not count toward MaxHeld: 1 to 2^20.
 	MaxReleases int
-	// MaxLane limits pending orphan releases: 1 to 2^21. Every acquire in flight can cause one, so the default is
-	// MaxAcquires, plus 4096 for the orphans of earlier acquires.
+	// MaxLane limits pending orphan releases: 1 to 2^21. Every in-flight acquire can produce an orphan, so the default
+	// is MaxAcquires plus 4096 for orphans left by earlier acquires.
 	MaxLane int
-	// MaxHeld limits the grants tracked while they are held or being released: 1 to 2^20. It should cover several
-	// lease periods of a busy client.
+	// MaxHeld limits the number of tracked grants, whether held or being released: 1 to 2^20. It should cover all the
+	// grants a busy client receives over several lease periods.
 	MaxHeld int
-	// MaxClosing limits the connections between dial and InputClosed: 1 to 64. The current connection counts too; all
-	// others are closing. The default of 4 allows for slow closes.
+	// MaxClosing limits the number of connections that are dialing, open or closing: 1 to 64. All but the current
+	// connection are closing. The default of 4 allows for slow closes.
 	MaxClosing int
 	// MaxWrite limits the bytes in one write: 256 to 2^24, default 65536. The minimum fits any frame.
 	MaxWrite int
 
 	// Grace is the time allowed for a reply on top of the wait (rule deadline).
 	Grace time.Duration
-	// ReplyStall is how long an overdue reply is still awaited on a connection that delivers no other (rule overdue).
-	// The defaults are such that a release which twice gets no reply still has time for its third try.
+	// ReplyStall is how long to wait for an overdue reply if no other replies arrive (rule overdue). The defaults leave
+	// a release enough time for a third attempt after two unanswered ones.
 	ReplyStall time.Duration
-	// ReplyStallMax is how long an overdue reply is awaited while other requests get theirs (rule overdue). It must not
-	// be less than ReplyStall.
+	// ReplyStallMax is how long to wait for an overdue reply while other replies keep arriving (rule overdue). It must
+	// be at least ReplyStall.
 	ReplyStallMax time.Duration
-	// Heartbeat sets when a silent connection is tested: it gets a leader check once it has owed a reply and been
-	// silent for Heartbeat plus Grace (rule heartbeat). So an acquire that waits no longer than Heartbeat normally
-	// causes no check. The default is 10s.
+	// Heartbeat controls when a silent connection is probed. If a reply is outstanding and the node has been silent for
+	// Heartbeat plus Grace, the client sends a leader check (rule heartbeat). Waits of up to Heartbeat therefore do not
+	// normally trigger a check. The default is 10s.
 	Heartbeat time.Duration
 	// ConnectTimeout is how long a request waits for a connection, unless its own wait is longer, and how long a
 	// release is retried (rules deadline, release-again).
@@ -63,10 +63,10 @@ type Options struct {
 	// DialTimeout limits a single dial, including its handshake (rule deadline). Its default lets TCP retransmit a lost
 	// SYN once.
 	DialTimeout time.Duration
-	// DialTimeoutMax is how far the limit of a dial can grow. The limit starts at DialTimeout, and doubles after each
-	// dial that has timed out, until a request is answered. It must not be less than DialTimeout.
+	// DialTimeoutMax caps the dial timeout, which starts at DialTimeout, doubles each time it expires, and resets when
+	// a request receives a reply. It must be at least DialTimeout.
 	DialTimeoutMax time.Duration
-	// WriteStall limits a write (rule deadline).
+	// WriteStall is the timeout for a single write (rule deadline).
 	WriteStall time.Duration
 	// CloseGrace limits how long shutdown tries to finish releases (rule shut-down). See also [Options.CloseStall].
 	CloseGrace time.Duration
@@ -83,13 +83,13 @@ type Options struct {
 // node answers a request. It requires 1ns <= Base <= Cap <= 1h. The zero Backoff selects the default.
 type Backoff struct{ Base, Cap time.Duration }
 
-// Backoffs has one Backoff for each class of reasons (rules backoff, pacing).
+// Backoffs holds a separate Backoff for each class of connection failure (rules backoff, pacing).
 type Backoffs struct {
-	Moved     Backoff // M; default 10ms to 1s: the hint is usually right
-	NoLeader  Backoff // E no_leader; default 100ms to 2s: an election is in progress
-	NotActive Backoff // E not_active; default 250ms to 2s: the node is starting or draining
-	Auth      Backoff // E auth_failed; default 1s to 60s, or to Lost.Cap until all nodes have sent it
-	Broken    Backoff // fatal or unmatched frame; default 100ms to 2s: the peer violates the protocol
+	Moved     Backoff // redirect; default 10ms to 1s, because the leader hint is usually right
+	NoLeader  Backoff // no_leader error (an election is in progress); default 100ms to 2s
+	NotActive Backoff // not_active error (the node is starting or draining); default 250ms to 2s
+	Auth      Backoff // auth_failed error; default 1s to 60s, capped at Lost.Cap until every node has sent it
+	Broken    Backoff // protocol violation (a fatal or unmatched frame); default 100ms to 2s
 	Lost      Backoff // failed or timed-out dial or write, or a close by the peer; default 50ms to 2s
 	Own       Backoff // a cancellation, a deadline or a missing reply; default 10ms to 1s
 }
@@ -140,7 +140,7 @@ func (o Options) WithDefaults() (Options, error) {
 		setBackoff("Lost", &o.Backoff.Lost, 50*ms, 2*s),
 		setBackoff("Own", &o.Backoff.Own, 10*ms, s))
 
-	// These depend on options that the calls above have set.
+	// The remaining defaults depend on the options set above.
 	err = cmp.Or(err,
 		setSize("MaxLane", &o.MaxLane, o.MaxAcquires+4096, 1, 2*maxTable),
 		setUpperLimit("ReplyStallMax", &o.ReplyStallMax, o.ReplyStall, 30*s),
@@ -151,11 +151,11 @@ func (o Options) WithDefaults() (Options, error) {
 	return o, cmp.Or(err, o.checkAddrs())
 }
 
-// CloseStall returns how long shutdown stays with a silent node while it has a release to send or finish (rule
-// shut-down). It is a third of CloseGrace, so that after two silent nodes there is still time for one that works.
+// CloseStall returns how long shutdown waits on an unresponsive node while a release is pending (rule shut-down). It is
+// a third of CloseGrace, which leaves time to reach a working node after two unresponsive ones.
 func (o Options) CloseStall() time.Duration { return o.CloseGrace / 3 }
 
-// setSize replaces a zero *size with fallback, and returns an error unless the result is in low..high.
+// setSize defaults *size to fallback and checks that it is in low..high.
 func setSize(name string, size *int, fallback, low, high int) error {
 	if *size = cmp.Or(*size, fallback); *size < low || *size > high {
 		return optionErrorf(name, "is %d, not in %d..%d", *size, low, high)
@@ -163,7 +163,7 @@ func setSize(name string, size *int, fallback, low, high int) error {
 	return nil
 }
 
-// setDuration replaces a zero *d with fallback, and returns an error unless the result is in 1ns..1h.
+// setDuration defaults *d to fallback and checks that it is in 1ns..1h.
 func setDuration(name string, d *time.Duration, fallback time.Duration) error {
 	if *d = cmp.Or(*d, fallback); *d < 0 || *d > time.Hour {
 		return optionErrorf(name, "is %v, not in 1ns..1h", *d)
@@ -171,8 +171,8 @@ func setDuration(name string, d *time.Duration, fallback time.Duration) error {
 	return nil
 }
 
-// setUpperLimit is like setDuration for an option that must not be less than another, as DialTimeoutMax must not be
-// less than DialTimeout. least is the value of the other option, and also raises the fallback if necessary.
+// setUpperLimit is like setDuration for an option that caps another, as DialTimeoutMax caps DialTimeout. least is the
+// other option's value: *d must not be smaller, and the default is raised to match if necessary.
 func setUpperLimit(name string, d *time.Duration, least, fallback time.Duration) error {
 	if *d = cmp.Or(*d, max(least, fallback)); *d < least || *d > time.Hour {
 		return optionErrorf(name, "is %v, not in %v..1h", *d, least)
@@ -180,10 +180,10 @@ func setUpperLimit(name string, d *time.Duration, least, fallback time.Duration)
 	return nil
 }
 
-// setBackoff replaces a zero *b with the backoff from base to high, and returns an error unless the result is valid.
+// setBackoff defaults *b to Backoff{base, high} and validates it.
 func setBackoff(name string, b *Backoff, base, high time.Duration) error {
 	if *b = cmp.Or(*b, Backoff{Base: base, Cap: high}); b.Base <= 0 || b.Cap < b.Base || b.Cap > time.Hour {
-		return optionErrorf("Backoff."+name, "is %v to %v, not in 1ns..1h and growing", b.Base, b.Cap)
+		return optionErrorf("Backoff."+name, "is %v to %v, want 1ns <= Base <= Cap <= 1h", b.Base, b.Cap)
 	}
 	return nil
 }

@@ -1,14 +1,14 @@
 package demux
 
-// pending is the table of every request that is not settled, and of the kept waiters.
+// pending is the table of unsettled requests and kept waiters (see request.kept).
 //
-// A request is named by its slot, which is its index in reqs. Slot 0 means none. An acquire has one caller, and stores
-// that caller's OpID itself. A release can be shared by several callers (rule one-release), so it has a list of calls,
-// which have slots of their own in calls.
+// A request is identified by its slot, an index into reqs; slot 0 means none. An acquire has a single caller and stores
+// that caller's OpID directly. A release can be shared by several callers (rule one-release), so it has a linked list
+// of calls, stored in the calls slab.
 type pending struct {
 	reqs  slab[request]
 	calls slab[call] // the calls waiting for releases
-	all   chain      // all requests, in one list for each side, in arrival order
+	all   chain      // all requests in arrival order, with separate lists for releases and acquires
 
 	seq         uint64  `state:"neutral: only order matters"` // sequence number of the latest request
 	queue       chain   `state:"derived: reqs"`               // like all, but only the queued requests
@@ -25,32 +25,31 @@ type pending struct {
 type side uint8
 
 const (
-	releases side = iota // first, because releases take priority in loops over both sides and between timers
+	releases side = iota // listed first so that releases take priority in iteration and timer ties
 	acquires
 	numSides
 )
 
-// stage is how far a request has got on its way to the server (rule sent-per-frame).
+// stage tracks a request's progress toward the server (rule sent-per-frame).
 type stage uint8
 
 const (
-	queued  stage = iota // it waits for a connection
-	writing              // it is part of an outstanding write, and stays in this stage even if the connection ends
-	sent                 // at least one of its bytes was accepted on the current connection
+	queued  stage = iota // waiting for a connection
+	writing              // part of an outstanding write, even if the connection has since closed
+	sent                 // at least one byte was accepted on the current connection
 )
 
 // A request is an acquire or a release in the pending table.
 type request struct {
 	key    string
-	id     uint64     // the owner counter of an acquire, the token of a release
+	id     uint64     // an acquire's owner counter, or a release's token
 	seq    uint64     `state:"derived: pending.all"` // arrival order; zero while the slot is free
-	op     OpID       // the caller's operation (acquires only); zero for a kept waiter
+	op     OpID       // the caller's operation (acquires only); zero once the call has returned
 	gen    Generation // the connection that carries the request; zero while queued
 	sendBy Time       // when the request stops waiting for a connection
 
-	// replyBy is at first the time at which the reply becomes overdue. Once overdue is set, it is the time at which the
-	// reply becomes missing. Replies to other requests can then postpone it, but not beyond replyLimit. Neither field
-	// means anything while the request is queued.
+	// replyBy is when the reply becomes overdue or, once overdue is set, when it is declared missing. Replies to other
+	// requests can extend the second deadline up to replyLimit. Both fields are unused while the request is queued.
 	replyBy    Time
 	replyLimit Time
 
@@ -63,12 +62,12 @@ type request struct {
 	lease     uint16 // requested lease in seconds (acquires only)
 	side      side
 	stage     stage
-	tries     uint8 // connections on which a byte was accepted or a reply parsed; at most 1 for an acquire
-	overdue   bool  // the reply is overdue on the connection that carries the request (rule overdue)
+	tries     uint8 // number of connections the request was sent on; at most 1 for an acquire
+	overdue   bool  // the current attempt's reply is overdue (rule overdue)
 	promised  bool  // the caller will release the grant (acquires only); see Input.Promised
 
-	// endCause is set if the request was given up while it was being written: by the cancel or the deadline of an
-	// acquire, or by the shutdown. The request is then never queued again. If it ends as NotSent, this is the cause
+	// endCause is set if the request was abandoned mid-write, either by shutdown or because an acquire was cancelled or
+	// reached its deadline. Such a request is never requeued. If it ends as NotSent, endCause is reported as the cause
 	// (rule sent-per-frame).
 	endCause Cause
 }
@@ -76,14 +75,14 @@ type request struct {
 // kept reports whether r is a kept waiter: a sent acquire whose call has returned (rules deadline, overdue, shut-down).
 func (r *request) kept() bool { return r.side == acquires && r.op == 0 }
 
-// call is one caller of a release (rule one-release).
+// A call represents one of the callers sharing a release (rule one-release).
 type call struct {
 	op   OpID
 	req  int32 `state:"derived: request.firstCall"` // slot of the release
-	next int32 // slot of the next call of the same release, or 0
+	next int32 // slot of the next call sharing this release, or 0
 
-	// held is set if the call releases a grant that was in the held table. The call then counts toward MaxHeld in place
-	// of that grant, and so is never rejected for lack of room (rule own-capacity).
+	// held is set if the grant being released was in the held table. The call then counts toward MaxHeld in place of
+	// the grant, so it is never rejected for lack of capacity (rule own-capacity).
 	held bool
 	// cancelled is set if the call was cancelled during a write. It is settled when the write finishes.
 	cancelled bool
@@ -111,7 +110,7 @@ func (p *pending) drop(slot int32) {
 	p.reqs.drop(slot)
 }
 
-// bindCall appends the call op to the callers of the release in slot. held is the value for call.held.
+// bindCall adds op as a caller of the release in slot. See call.held for the meaning of held.
 func (p *pending) bindCall(slot int32, op OpID, held bool) {
 	callSlot := p.calls.add(call{op: op, req: slot, held: held})
 	if r := p.reqs.at(slot); r.firstCall == 0 {
@@ -153,7 +152,7 @@ func (p *pending) unbindCall(callSlot int32) {
 	p.calls.drop(callSlot)
 }
 
-// allCancelled reports whether every call of release r was cancelled during the write.
+// allCancelled reports whether every call sharing release r was cancelled during the write.
 func (p *pending) allCancelled(r *request) bool {
 	for at := r.firstCall; at != 0; at = p.calls.at(at).next {
 		if !p.calls.at(at).cancelled {
@@ -163,7 +162,7 @@ func (p *pending) allCancelled(r *request) bool {
 	return true
 }
 
-// live reports whether op is an acquire or a release call that is not settled.
+// live reports whether op is a pending acquire or release call.
 func (p *pending) live(op OpID) bool {
 	return p.acquireByOp.find(uint64(op)) != 0 || p.callByOp.find(uint64(op)) != 0
 }
@@ -200,8 +199,8 @@ func (p *pending) take(slot int32, gen Generation, start int, replyBy Time) {
 	p.arm(slot, replyBy)
 }
 
-// putBack returns a request to the queued stage, with its original time limit for finding a connection. It does not
-// link the request into its queue: call rebuildQueues after the last putBack.
+// putBack returns a request to the queued stage and restores its original deadline for finding a connection. It does
+// not link the request into its queue, so call rebuildQueues after the last putBack.
 func (p *pending) putBack(slot int32) {
 	r := p.reqs.at(slot)
 	r.stage = queued
@@ -210,8 +209,8 @@ func (p *pending) putBack(slot int32) {
 	p.arm(slot, r.sendBy)
 }
 
-// rebuildQueues links all queued requests into the queues anew, in arrival order. A request that was put back thus
-// comes before those that arrived after it (rule unsent-moves).
+// rebuildQueues relinks all queued requests in arrival order, so that a requeued request stays ahead of newer ones
+// (rule unsent-moves).
 func (p *pending) rebuildQueues() {
 	p.queue.ends = [numSides]ends{}
 	for slot := range p.all.slots {

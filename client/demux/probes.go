@@ -11,11 +11,11 @@ import (
 // setting.
 func (m *Machine) SetProbes(c *probe.Counts) { m.probes = c }
 
-// count records that a run has reached coverage probe p. It never affects what the Machine does.
+// count records a hit on coverage probe p. It never affects the Machine's behavior.
 func (m *Machine) count(p probe.Probe) { m.probes.Hit(p) }
 
-// The coverage probes. Each name is the ID of a rule, a slash, and a branch that only some runs take. In these names,
-// "kept" refers to a kept waiter, and "remembered" to a request that was given up during its write.
+// Coverage probes. Each name has the form rule/branch and marks a branch that only some runs take. In these names,
+// "kept" refers to a sent acquire whose call has returned, and "remembered" to a request abandoned mid-write.
 var (
 	probeMatchReply                   = probe.New("match/reply")
 	probeMatchOtherSide               = probe.New("match/other-side")
@@ -170,7 +170,7 @@ func (m *Machine) countTimeout(c *conn, reason Reason) {
 	case c.state == dialing:
 		m.count(probeDeadlineDial)
 	case c.phase != checking:
-		// This also counts a connection that is past its handshake, if a shutdown leaves it for its silence.
+		// This case also covers an established connection that shutdown closes because the node is silent.
 		m.count(probeHandshakeNoChallenge)
 	case c.handshakeDone:
 		m.count(probeHeartbeatNoAnswer)
@@ -205,7 +205,7 @@ func (m *Machine) countEnded(c *conn, reason Reason) {
 		m.count(probeHandshakeRefused)
 	}
 
-	// Rule close-proves-nothing is put to the test only if a caller holds a grant whose lease is still running.
+	// Rule close-proves-nothing is exercised only if a caller holds a grant with an unexpired lease.
 	for slot := m.held.order.head(heldSide); slot != 0; slot = m.held.order.next(slot) {
 		if m.held.grants.at(slot).expiry > m.now {
 			m.count(probeCloseProvesNothingHeld)

@@ -13,8 +13,8 @@ func (m *Machine) received(c *conn, data []byte) {
 			return
 		}
 
-		// If an earlier read left the start of a frame, this one continues it. Only the parser can tell where the frame
-		// ends, so it gets as many new bytes as the longest frame could need.
+		// Continue any partial frame left by an earlier read. Only the parser knows where the frame ends, so append
+		// enough bytes for the longest possible frame.
 		head := data
 		buffered := len(c.partial)
 		if buffered > 0 {
@@ -29,7 +29,7 @@ func (m *Machine) received(c *conn, data []byte) {
 			return
 		}
 		if n == 0 {
-			// The frame is incomplete. It has to be copied, because data is valid only during this step.
+			// Save a copy of the incomplete frame, because data is valid only during this step.
 			c.partial = append(c.partial[:0], head...)
 			return
 		}
@@ -40,8 +40,8 @@ func (m *Machine) received(c *conn, data []byte) {
 	}
 }
 
-// parse parses the next frame on c: the challenge at first, and a reply after that. It is a [wire.Parser], and so
-// returns the length of the frame, or 0 if buf does not hold all of it.
+// parse is a [wire.Parser] for the next frame on c. The first frame is the challenge; the rest are replies. It returns
+// the frame's length, or 0 if the frame is incomplete.
 func (c *conn) parse(buf []byte, msg *wire.Message) (int, error) {
 	if c.phase == unchallenged {
 		return wire.ParseChallenge(buf, msg)
@@ -68,15 +68,14 @@ func (m *Machine) handleFrame(c *conn, msg *wire.Message) {
 		m.handleError(c, msg.Text)
 	case wire.OpNone, wire.OpDigest, wire.OpAcquire, wire.OpRelease,
 		wire.OpIndeterminate, wire.OpAccepted, wire.OpRefused, wire.OpKeySet:
-		// No server of wire 0.3 sends these, and the parser returns none (rule fatal). They are listed, and not left to
-		// a default, so that the linter asks what a new type of frame means.
+		// A wire 0.3 server never sends these frames, and the parser never returns them (rule fatal). Listing them
+		// instead of using a default case lets the linter flag any new frame type that is not handled.
 		m.closeCurrent(ReasonFatal)
 	}
 }
 
-// match returns the slot of the request that a reply belongs to, or 0. The request must be on side s, have the
-// identifier id and the key of the reply, and be writing or sent on connection c (rule match). The order of arrival
-// does not matter (rule no-fifo).
+// match returns the slot of the request that reply answers, or 0. The request must be in flight on c and have the same
+// side (acquire or release), identifier and key (rule match). Arrival order is irrelevant (rule no-fifo).
 func (m *Machine) match(c *conn, s side, id uint64, reply *wire.Message) int32 {
 	for i := m.pending.byID.first(id); i >= 0; i = m.pending.byID.next(id, i) {
 		slot := m.pending.byID.at(i)
@@ -101,9 +100,9 @@ func (m *Machine) match(c *conn, s side, id uint64, reply *wire.Message) int32 {
 	return 0
 }
 
-// handleAcquireReply settles an acquire with A, T or B. T is an ordinary result (rule values), and B is reported
-// without a retry (rule busy). A later cancellation has no effect (rule grant-wins). A grant reports the whole lease,
-// not what is left of it, because the client cannot know when it began (rule lease-start).
+// handleAcquireReply settles an acquire as Granted, TimedOut or Busy. TimedOut is an ordinary result (rule values), and
+// Busy is not retried (rule busy). A later cancellation has no effect (rule grant-wins). A grant reports the full lease
+// rather than the time remaining, because the client cannot know when the lease began (rule lease-start).
 func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 	slot := m.match(c, acquires, m.counterOf(reply.Owner), reply)
 	if slot == 0 {
@@ -115,7 +114,7 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 
 	r := m.pending.reqs.at(slot)
 	if m.shuttingDown {
-		// The shutdown may end at any moment, so a caller that got the lock now might be unable to give it back.
+		// Do not hand out grants during shutdown, which may finish before the caller can release them.
 		m.keep(slot)
 	}
 	if r.kept() {
@@ -148,9 +147,9 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 	m.settle(slot, res)
 }
 
-// handleReleaseReply gives an R or N to the leader check, a caller's release or a lane entry, in that order of
-// preference. N is an ordinary result (rule values). After a retry it is marked Resent, because an earlier try may have
-// released the grant (rule resent-n).
+// handleReleaseReply matches a released (R) or not-found (N) reply against the leader check, callers' releases and
+// orphan releases, in that order. NotFound is an ordinary result (rule values). After a retry it is marked Resent,
+// because an earlier attempt may have released the grant (rule resent-n).
 func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 	if c.phase == checking && reply.IsLeaderCheck() {
 		m.handleCheckAnswer(c)
@@ -173,7 +172,7 @@ func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 	r := m.pending.reqs.at(slot)
 	m.promised.remove(r.key, r.id)
 	if r.stage == writing {
-		// The reply came before the result of the write, which would have counted this try (rule sent-per-frame).
+		// Attempts are normally counted when the write returns, but the reply arrived first (rule sent-per-frame).
 		r.tries++
 	}
 
@@ -187,8 +186,8 @@ func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 	m.settle(slot, result{outcome: NotFound})
 }
 
-// unmatchedAcquire closes the connection after an A, T or B that matches no request (rules unmatched, wrong-key). The
-// grant of an A enters the lane, unless releasing it could free a lock in use (rule held-grant).
+// unmatchedAcquire closes the connection after an acquire reply that matches no request (rules unmatched, wrong-key).
+// If the reply is a grant, it is queued for release unless the lock might be in use (rule held-grant).
 func (m *Machine) unmatchedAcquire(reply *wire.Message) {
 	if reply.Op == wire.OpGranted {
 		m.count(probeUnmatchedGranted)

@@ -1,11 +1,11 @@
 package demux
 
-// maxTries is the maximum number of connections on which a release is sent (rule release-again).
+// maxAttempts is the maximum number of times a release is sent, each on a new connection (rule release-again).
 const maxTries = 3
 
-// release handles InputRelease. It queues a caller's release, or rejects it immediately. Either way the grant no longer
+// release handles InputRelease by queuing the release or rejecting it immediately. Either way, the grant no longer
 // counts as held. If the same grant is already being released, the call joins that release and shares its outcome (rule
-// one-release). A shutdown takes releases for as long as it drains (rule shut-down).
+// one-release). During shutdown, releases are accepted until draining ends (rule shut-down).
 func (m *Machine) release(in *Input) {
 	mustBeValid(checkRelease(in.Key, in.Token))
 	m.mustBeNew(in.Op)
@@ -22,7 +22,7 @@ func (m *Machine) release(in *Input) {
 	held := m.held.remove(in.Key, in.Token)
 	switch {
 	case held:
-		// The call takes the grant's place under MaxHeld, so there is always room for it (rule own-capacity).
+		// The call replaces the grant in the MaxHeld count, so it needs no extra capacity (rule own-capacity).
 		m.count(probeOwnCapacityHeldSlot)
 	case m.pending.calls.len()-m.pending.heldCalls >= m.opts.MaxReleases:
 		m.count(probeOwnCapacityReleases)
@@ -32,7 +32,7 @@ func (m *Machine) release(in *Input) {
 	}
 
 	if c := m.current(); c != nil && m.draining && !m.mayLeave() {
-		// The node has had no release to answer during the shutdown, so its silence until now is not held against it.
+		// Restart the failover timer. The node had no release to answer until now, so its silence was expected.
 		m.count(probeShutDownLateRelease)
 		m.postponeLeaving(c)
 	}
@@ -49,8 +49,8 @@ func (m *Machine) release(in *Input) {
 	m.pending.bindCall(slot, in.Op, held)
 }
 
-// retryRelease puts back a release whose connection has ended, so that the next connection sends it again. If the
-// release has no tries left, it ends as Indeterminate instead. retryRelease reports whether it was put back.
+// retryRelease requeues a release whose connection closed, or settles it as Indeterminate if it has no attempts left.
+// It reports whether the release was requeued.
 func (m *Machine) retryRelease(slot int32) bool {
 	if m.pending.reqs.at(slot).tries >= maxTries {
 		m.count(probeReleaseAgainSpent)
@@ -63,15 +63,15 @@ func (m *Machine) retryRelease(slot int32) bool {
 	return true
 }
 
-// cancelCall cancels one call of a release. The release goes on for as long as another call wants it (rule
-// one-release).
+// cancelCall cancels one caller's release call. The release itself continues if other callers are still waiting for it
+// (rule one-release).
 func (m *Machine) cancelCall(callSlot int32) {
 	slot := m.pending.calls.at(callSlot).req
 	r := m.pending.reqs.at(slot)
 	switch {
 	case r.stage == writing:
-		// Only the result of the write can tell NotSent from Indeterminate, so the call is settled then. If no caller
-		// is left, closing the connection makes even a stalled write finish.
+		// Defer settling the call until the write returns and shows whether it is NotSent or Indeterminate. If no
+		// callers remain, close the connection so that even a stalled write returns.
 		m.count(cancelProbes[writing])
 		m.pending.calls.at(callSlot).cancelled = true
 		if m.pending.allCancelled(r) {

@@ -2,11 +2,11 @@ package demux
 
 // Sizes holds the number of entries in each table of a Machine.
 type Sizes struct {
-	Acquires int // acquires that are not settled, and kept waiters; at most Options.MaxAcquires
-	Releases int // release calls that are not settled, joined ones included
+	Acquires int // pending acquires, including any whose call has returned; at most Options.MaxAcquires
+	Releases int // pending release calls, including calls that share a release
 	Lane     int // orphan releases; at most Options.MaxLane
-	Held     int // grants that the client tracks because callers hold them; at most Options.MaxHeld
-	Promised int // grants whose promised release has not been called, or came too late for the shutdown
+	Held     int // tracked grants held by callers; at most Options.MaxHeld
+	Promised int // grants whose promised release was not requested yet, or not before shutdown ended
 }
 
 // Sizes returns the current sizes of m's tables.
@@ -21,7 +21,7 @@ func (m *Machine) Sizes() Sizes {
 }
 
 // Leaks checks m's internal consistency. It counts entries that are missing from a related table, exceed a limit in
-// Options, or could stay for ever. Any result other than 0 is a bug.
+// Options, or might never be freed. A nonzero result indicates a bug.
 func (m *Machine) Leaks() int {
 	p := &m.pending
 	h := &m.held
@@ -41,7 +41,7 @@ func (m *Machine) Leaks() int {
 		if r.op != 0 {
 			acquireCallers++
 		}
-		if r.seq != 0 && r.timer == 0 && r.stage != writing { // Neither a timer nor the end of a write will free it.
+		if r.seq != 0 && r.timer == 0 && r.stage != writing { // no timer or write completion will ever free r
 			endless++
 		}
 	}

@@ -1,7 +1,7 @@
 package demux
 
 // slab stores values in numbered slots, reusing the most recently freed slot first. Slot 0 means none. Because the
-// tables refer to values by slot rather than by pointer, copying a Machine only takes copying slices.
+// tables refer to values by slot rather than by pointer, a Machine can be cloned just by copying slices.
 type slab[T any] struct {
 	slots []T
 	free  []int32 `state:"neutral: slots are interchangeable"`
@@ -10,7 +10,7 @@ type slab[T any] struct {
 // at returns a pointer to the value in slot. The pointer is valid until the next add.
 func (s *slab[T]) at(slot int32) *T { return &s.slots[slot] }
 
-// len returns the number of slots in use. Slot 0 does not count, and exists only after the first add.
+// len returns the number of slots in use, excluding slot 0, which the first add reserves.
 func (s *slab[T]) len() int { return max(1, len(s.slots)) - 1 - len(s.free) }
 
 // add stores v and returns its slot. It invalidates the pointers returned by at.

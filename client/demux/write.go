@@ -2,12 +2,13 @@ package demux
 
 import "ticketing/client/wire"
 
-// flush builds and emits the next write of the current connection, if it has no write outstanding and something to
-// send.
+// flush builds and emits the next write on the current connection, if there is something to send and no write is
+// outstanding.
 //
-// A write on a ready connection holds lane releases, callers' releases and acquires, in that order (rule order). The
-// requests are already in the tables, so even an immediate reply finds them (rule register-first). A connection that is
-// not ready gets only the digest and leader checks (rule handshake), with one exception for releases (rule overdue).
+// On a ready connection, a write contains orphan releases, callers' releases and acquires, in that order (rule order).
+// The requests are already registered, so even an immediate reply can be matched (rule register-first). Until the
+// connection is ready, only the digest and leader checks are written (rule handshake), except that releases may be sent
+// to a slow node (rule overdue).
 func (m *Machine) flush() {
 	c := m.current()
 	if c == nil || c.state != open || c.writing {
@@ -16,7 +17,7 @@ func (m *Machine) flush() {
 
 	switch {
 	case c.phase == challenged:
-		// The buffer already holds the digest, and the limit of the dial also covers this first check.
+		// The buffer already holds the digest. The dial timeout covers this first check, so checkBy is unchanged.
 		c.appendCheck()
 	case c.phase == checkDue, c.phase == checkOnDemand && m.hasQueued():
 		c.buf = c.buf[:0]
@@ -25,25 +26,25 @@ func (m *Machine) flush() {
 	case !m.hasQueued():
 		return
 	case m.worksDespiteCheck(c) && (m.pending.queue.len(releases) > 0 || m.lane.queued > 0):
-		// The node is slow to answer its check, but does answer requests. Releases go ahead, and acquires wait.
+		// The leader check is still outstanding, but the node is answering requests. Send releases only.
 		c.buf = c.buf[:0]
 		if m.appendLane(c) {
 			m.appendQueuedReleases(c)
 		}
 	case c.phase == ready:
 		if !m.awaitsAcquire() {
-			// The node had no acquire to answer, so its silence until now is not held against it.
+			// Restart the heartbeat timer. The node had no acquire to answer until now, so its silence was expected.
 			m.postponeHeartbeat(c)
 		}
 		c.buf = c.buf[:0]
 
-		// The write ends at the first frame that does not fit, so that no shorter frame overtakes it.
+		// Stop at the first frame that does not fit, so that a shorter frame cannot overtake it.
 		allFit := m.appendLane(c) && m.appendQueuedReleases(c) && m.appendQueuedAcquires(c)
 		if !allFit {
 			m.count(probeOrderWriteFull)
 		}
 	default:
-		// The queued requests wait for the challenge, or for the answer to a leader check.
+		// Hold back queued requests until the challenge arrives and the leader check passes.
 		m.count(probeHandshakeHeldBack)
 		return
 	}
@@ -54,13 +55,13 @@ func (m *Machine) flush() {
 	m.emit(Effect{Kind: EffectWrite, Gen: c.gen, Data: c.buf})
 }
 
-// appendRelease adds an R frame to the write.
+// appendRelease adds a release frame to the write buffer.
 func (c *conn) appendRelease(key string, token uint64) {
 	c.buf = wire.Append(c.buf, &wire.Message{Op: wire.OpRelease, Key: []byte(key), Token: token})
 }
 
-// keepIfFits removes the last frame of the write, which begins at offset start, if it has made the write longer than
-// MaxWrite. It reports whether the frame is still there.
+// keepIfFits reports whether the write buffer is still within MaxWrite. If not, it removes the last frame, which begins
+// at offset start.
 func (m *Machine) keepIfFits(c *conn, start int) bool {
 	if len(c.buf) > m.opts.MaxWrite {
 		c.buf = c.buf[:start]
@@ -108,9 +109,9 @@ func (m *Machine) appendQueuedAcquires(c *conn) bool {
 	return true
 }
 
-// wrote handles InputWrote: the outstanding write of c has finished, and the transport accepted its first n bytes. A
+// wrote handles InputWrote, which reports that the transport accepted the first n bytes of c's outstanding write. A
 // frame counts as sent if its first byte was accepted (rule sent-per-frame). A failed or short write closes the
-// connection, because the stream may now end in the middle of a frame (rule torn-stream).
+// connection, because the stream may now end mid-frame (rule torn-stream).
 func (m *Machine) wrote(c *conn, n int, failed bool) {
 	if !c.writing {
 		m.count(probeGenerationsStale)
@@ -122,7 +123,7 @@ func (m *Machine) wrote(c *conn, n int, failed bool) {
 	for _, f := range c.frames {
 		switch r := m.pending.reqs.at(f.slot); {
 		case r.seq != f.seq:
-			// The reply came before the result of the write, and has settled the request.
+			// A reply settled the request before the write returned.
 			m.count(probeSentPerFrameAnsweredFirst)
 		case n > int(r.start):
 			requeued = m.frameSent(c, f.slot) || requeued
@@ -145,9 +146,9 @@ func (m *Machine) wrote(c *conn, n int, failed bool) {
 	}
 }
 
-// frameSent handles a request of which the finished write on c has sent at least one byte. If c is still open, the
-// request now waits for its reply. Otherwise no reply can come, and it is settled or retried. frameSent reports whether
-// the request was put back to be sent again.
+// frameSent handles a request that was at least partly sent by the write that just finished. If c is still open, the
+// request starts waiting for its reply. Otherwise no reply can arrive, so the request is settled or retried. frameSent
+// reports whether the request was requeued.
 func (m *Machine) frameSent(c *conn, slot int32) bool {
 	r := m.pending.reqs.at(slot)
 	r.tries++
@@ -159,13 +160,13 @@ func (m *Machine) frameSent(c *conn, slot int32) bool {
 	case c.state == open:
 		r.stage = sent
 
-		// If an acquire became overdue or the shutdown began during the write, its call has only waited to learn
-		// whether it is NotSent or Indeterminate.
+		// If the acquire became overdue or shutdown began during the write, the caller was only waiting to learn
+		// whether the request was sent. It was, so report Indeterminate now.
 		if r.side == acquires && (r.overdue || m.shuttingDown) {
 			m.keep(slot)
 		}
 	case r.endCause != CauseNone:
-		// The request was given up during the write, so not even a release is retried.
+		// The request was abandoned mid-write, so do not retry it, even if it is a release.
 		m.count(probeSentPerFrameRememberedSent)
 		m.settle(slot, result{outcome: Indeterminate})
 	case r.side == releases:
@@ -178,9 +179,9 @@ func (m *Machine) frameSent(c *conn, slot int32) bool {
 	return false
 }
 
-// frameUnsent handles a request of which the finished write has sent no byte. The server has not seen it, so it is put
-// back for the next connection, unless it was given up during the write (rule unsent-moves). frameUnsent reports
-// whether the request was put back.
+// frameUnsent handles a request that the last write did not send at all. The server never saw the request, so it is
+// requeued for the next connection unless it was abandoned mid-write (rule unsent-moves). frameUnsent reports whether
+// the request was requeued.
 func (m *Machine) frameUnsent(slot int32) bool {
 	r := m.pending.reqs.at(slot)
 	if dropped := m.settleCancelled(slot); dropped {

@@ -6,7 +6,7 @@ import (
 	"encoding/binary"
 )
 
-// Append appends the frame of m to dst and returns the extended buffer.
+// Append appends the encoding of m to dst and returns the extended buffer.
 func Append(dst []byte, m *Message) []byte {
 	l := layouts[m.Op]
 	if l.letter != 0 {
@@ -36,7 +36,7 @@ func Append(dst []byte, m *Message) []byte {
 	return append(dst, '\n')
 }
 
-// ChallengeName is the name that our server puts into its challenges.
+// ChallengeName is the name our server sends in its challenges.
 const ChallengeName = "sha256"
 
 // DigestSize is the length of a digest in bytes.
@@ -45,7 +45,7 @@ const DigestSize = 43
 // Digest returns the answer to a challenge: the unpadded base64url of SHA-256(secret ‖ nonce). A weak secret can be
 // guessed from it, so it must not appear in logs (rule redact).
 func Digest(secret string, nonce []byte) (digest [DigestSize]byte) {
-	var buf [sha256.BlockSize]byte // converting a long secret to bytes at once would allocate
+	var buf [sha256.BlockSize]byte // hash in chunks, because converting a long secret to []byte would allocate
 	h := sha256.New()
 	for secret != "" {
 		n := copy(buf[:], secret)

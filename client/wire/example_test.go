@@ -6,7 +6,7 @@ import (
 	"ticketing/client/wire"
 )
 
-// Owner 10 puts a line feed into the header. The parser still waits for the real end of the frame.
+// The encoding of owner 10 contains a line feed (0x0a), which the parser does not mistake for the end of the frame.
 func Example() {
 	frame := wire.Append(nil, &wire.Message{Op: wire.OpAcquire, Key: []byte("k"), Owner: 10, Wait: 2, Lease: 30})
 	fmt.Printf("% x\n", frame)

@@ -8,13 +8,14 @@ import (
 	"unicode/utf8"
 )
 
-// An Error says why a frame is invalid, which is fatal to the connection (rule fatal). It contains no bytes of the
-// frame, so it is safe to log (rule redact). Its String is the reason with which a server rejects such a request.
+// An Error describes why a frame is invalid. Invalid frames are fatal to the connection (rule fatal). An Error contains
+// no frame data, so it is safe to log (rule redact). Its String method returns the reason a server sends when rejecting
+// such a request.
 type Error uint8
 
-// The errors of the parsers.
+// Errors returned by the parsers.
 const (
-	// ErrTooLong means that MaxFrame bytes contain no end of the frame.
+	// ErrTooLong means that the frame does not end within MaxFrame bytes.
 	ErrTooLong Error = iota + 1 // too_long
 	// ErrOp means that the op byte is not defined for this direction.
 	ErrOp // bad_op
@@ -53,7 +54,8 @@ func ParseChallenge(buf []byte, m *Message) (int, error) {
 	return n, nil
 }
 
-// ParseDigest is the [Parser] for the first frame from a client. It accepts any line; compare that with [Digest].
+// ParseDigest is the [Parser] for the first frame from a client. It accepts any line, so the caller must verify m.Text
+// against [Digest].
 func ParseDigest(buf []byte, m *Message) (int, error) {
 	*m = Message{}
 	line, n, err := cutTail(buf, 0)
@@ -63,12 +65,12 @@ func ParseDigest(buf []byte, m *Message) (int, error) {
 	return n, err
 }
 
-// ParseRequest is the [Parser] for all later frames from a client.
+// ParseRequest is the [Parser] for client frames after the digest.
 func ParseRequest(buf []byte, m *Message) (int, error) { return parse(buf, m, OpAcquire, OpRelease) }
 
-// ParseFromClient is a [Parser] for diagnostics that do not know whether a client's frame is its first. A line of
-// DigestSize base64url characters is taken as a digest, even if it is also a valid request, so that no digest is
-// printed (rule redact).
+// ParseFromClient is a [Parser] for diagnostic code that does not know whether the handshake has finished. To avoid
+// ever printing a digest, it treats any line of DigestSize base64url characters as one, even if the line is also a
+// valid request (rule redact).
 func ParseFromClient(buf []byte, m *Message) (int, error) {
 	if n, _ := ParseDigest(buf, m); len(m.Text) == DigestSize {
 		var sum [sha256.Size]byte
@@ -79,7 +81,7 @@ func ParseFromClient(buf []byte, m *Message) (int, error) {
 	return ParseRequest(buf, m)
 }
 
-// ParseReply is the [Parser] for all later frames from a server.
+// ParseReply is the [Parser] for server frames after the challenge.
 func ParseReply(buf []byte, m *Message) (int, error) { return parse(buf, m, OpGranted, OpError) }
 
 // parse decodes a keep-alive, or a frame whose Op is in the range from first to last.
@@ -112,7 +114,8 @@ func parse(buf []byte, m *Message, first, last Op) (int, error) {
 	return n, nil
 }
 
-// cutTail returns the bytes from start to the next line feed, and the length of the frame that it ends, or 0.
+// cutTail returns the bytes from start up to the next line feed, along with the total frame length. The length is 0 if
+// the frame is incomplete or too long.
 func cutTail(buf []byte, start int) (tail []byte, n int, err error) {
 	if len(buf) <= start {
 		return nil, 0, nil

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// String renders m for people, as in these examples:
+// String returns a human-readable form of m, for example:
 //
 //	acquire printer, owner 7, wait 2 s, lease 30 s
 //	granted printer, token 41, owner 7
@@ -18,8 +18,8 @@ func (m Message) String() string {
 	return m.Describe(func(field string, n uint64) string { return fmt.Sprintf(", %s %d", field, n) }, true)
 }
 
-// Describe is String for displays with little room. It renders the fields "token" and "owner" by calling id, and
-// includes the wait and the lease only if times is set.
+// Describe is like String but allows more compact output. It calls id to format the "token" and "owner" fields, and
+// includes the wait and lease only if times is set.
 func (m Message) Describe(id func(field string, n uint64) string, times bool) string {
 	l := layouts[m.Op]
 	switch reason := string(m.Text); {
@@ -50,7 +50,7 @@ func (m Message) Describe(id func(field string, n uint64) string, times bool) st
 	return text
 }
 
-// describe04 is Describe for a frame of wire 0.4. Its errors are fixed codes, which need no redaction.
+// describe04 implements Describe for wire 0.4 frames. Errors in wire 0.4 are fixed codes, so they need no redaction.
 func (m Message) describe04(id func(field string, n uint64) string, times bool) string {
 	text := strings.TrimSuffix(m.Op.String()+" "+escape(m.Key)+escape(m.Text), " ")
 	if m.Token != 0 {
@@ -71,15 +71,15 @@ func (m Message) describe04(id func(field string, n uint64) string, times bool) 
 // leaderCheckText replaces the key and token of the leader check. It contains a space, so it cannot be a key.
 const leaderCheckText = "leader check"
 
-// escape returns b as the inside of a Go string literal.
+// escape returns b as a Go string literal without the surrounding quotes.
 func escape(b []byte) string {
 	quoted := strconv.Quote(string(b))
 	return quoted[1 : len(quoted)-1]
 }
 
-// ParseText is the inverse of [Message.String], for writing frames in tests. What String omits may follow the op, as
-// in "challenge NONCE", "digest DIGEST" and "error REASON". It does not validate the fields, and those that the text
-// leaves out are zero. It returns an error for an unknown op or field.
+// ParseText is the inverse of [Message.String], for writing frames in tests. Values that String redacts may be given
+// after the op, as in "challenge NONCE", "digest DIGEST" and "error REASON". Fields are not validated, and omitted
+// fields are zero. ParseText returns an error for an unknown op or field.
 func ParseText(text string) (Message, error) {
 	if text == leaderCheckText {
 		text = "release " + text
@@ -113,7 +113,7 @@ func ParseText(text string) (Message, error) {
 	for _, field := range fields[1:] {
 		name, value, _ := strings.Cut(field, " ")
 		if targets[name] == nil {
-			return Message{}, fmt.Errorf("wire: %q has the unknown field %q", text, name)
+			return Message{}, fmt.Errorf("wire: %q has unknown field %q", text, name)
 		}
 		if _, err := fmt.Sscan(value, targets[name]); err != nil {
 			return Message{}, fmt.Errorf("wire: %q: %s: %w", text, name, err)

@@ -1,6 +1,6 @@
-// Package wire is the codec of Ticketing's wire protocol 0.3 (client/PROTOCOL.md). It converts between bytes and typed
-// messages, and is the only code of the client that knows the bytes. It does no I/O and keeps no state. The simulator
-// checks it with a codec of its own, model/wire03.
+// Package wire encodes and decodes version 0.3 of the Ticketing wire protocol (client/PROTOCOL.md). It is the only part
+// of the client that knows the byte format. It does no I/O and keeps no state. The simulator checks it against an
+// independent codec, model/wire03.
 //
 // A connection starts with a handshake: the server sends a challenge, and the client answers with a digest. Every
 // later frame is an op byte, a fixed header of big-endian integers, a tail, and a line feed. The header may itself
@@ -13,7 +13,7 @@
 //
 // Parsing never allocates, and appending allocates only to grow the buffer.
 //
-// A [Message] can also hold a frame of wire 0.4, which only the server speaks. Its codec is package wire04.
+// A [Message] can also represent a wire 0.4 frame, which only the server supports. See package wire04 for that codec.
 package wire
 
 import "math"
@@ -31,50 +31,50 @@ const (
 // Op is the type of a [Message].
 type Op uint8
 
-// The message types, each with the fields of [Message] that it uses.
+// Message types. Each comment lists the [Message] fields the type uses.
 const (
-	// OpNone is the zero Op. No frame has it.
+	// OpNone is the zero Op. It never appears in a frame.
 	OpNone Op = iota // none
 	// OpChallenge is the server's first message. Key is a name that clients ignore, and Text is the nonce.
 	OpChallenge // challenge
 	// OpDigest is the client's first message. Text is the result of [Digest].
 	OpDigest // digest
-	// OpKeepAlive means nothing. Either side may send it after its first message.
+	// OpKeepAlive is a no-op. Either side may send it after its first message.
 	OpKeepAlive // keep-alive
 
-	// OpAcquire is request A, which asks for a lock: Key, Owner, Wait, Lease.
+	// OpAcquire (request A) asks for a lock. It uses Key, Owner, Wait and Lease.
 	OpAcquire // acquire
-	// OpRelease is request R, which gives up a grant: Key, Token.
+	// OpRelease (request R) releases a grant. It uses Key and Token.
 	OpRelease // release
 
-	// OpGranted is reply A, which says that an acquire succeeded: Key, Owner, Token.
+	// OpGranted (reply A) reports that an acquire succeeded. It uses Key, Owner and Token.
 	OpGranted // granted
-	// OpTimedOut is reply T, which says that an acquire's wait elapsed: Key, Owner.
+	// OpTimedOut (reply T) reports that an acquire's wait elapsed. It uses Key and Owner.
 	OpTimedOut // timed-out
-	// OpBusy is reply B, which says that the server cannot queue an acquire: Key, Owner.
+	// OpBusy (reply B) reports that the server cannot queue an acquire. It uses Key and Owner.
 	OpBusy // busy
-	// OpReleased is reply R, which says that a release succeeded: Key, Token.
+	// OpReleased (reply R) reports that a release succeeded. It uses Key and Token.
 	OpReleased // released
-	// OpNotFound is reply N, which says that a release named no current grant: Key, Token.
+	// OpNotFound (reply N) reports that a release matched no current grant. It uses Key and Token.
 	OpNotFound // not-found
-	// OpMoved is reply M, which says that this node is not the leader. Text is the address of a node that may be.
+	// OpMoved (reply M) reports that this node is not the leader. Text is the presumed leader's address.
 	OpMoved // moved
-	// OpNotice is the unsolicited frame L. Text is the address of a new leader.
+	// OpNotice (unsolicited frame L) announces a new leader. Text is the leader's address.
 	OpNotice // notice
-	// OpError is reply E. Text is the reason.
+	// OpError (reply E) reports an error. Text is the reason.
 	OpError // error
 
-	// OpIndeterminate is reply I of wire 0.4: the server cannot tell whether the request took effect.
+	// OpIndeterminate (reply I, wire 0.4) reports that the server cannot tell whether the request took effect.
 	OpIndeterminate // indeterminate
 	// OpAccepted ends a successful handshake on wire 0.4.
 	OpAccepted // accepted
 	// OpRefused ends a failed handshake on wire 0.4.
 	OpRefused // refused
-	// OpKeySet is request S or G of wire 0.4, which acquires or releases several keys.
+	// OpKeySet (request S or G, wire 0.4) acquires or releases several keys.
 	OpKeySet // key-set
 )
 
-// The reasons of an OpError that clients treat specially. A server may send others.
+// OpError reasons that clients treat specially. A server may send others.
 const (
 	CodeNoLeader   = "no_leader"   // the cluster currently has no leader
 	CodeNotActive  = "not_active"  // the node is starting or draining
@@ -101,12 +101,13 @@ type Message struct {
 	Text  []byte
 }
 
-// IsLeaderCheck reports whether m is the leader check or a reply that names it.
+// IsLeaderCheck reports whether m is a leader check or a reply to one.
 func (m *Message) IsLeaderCheck() bool {
 	return m.Token == LeaderCheckToken && m.Op != OpGranted && string(m.Key) == LeaderCheckKey
 }
 
-// layout describes a frame after the handshake. The header has its fields in the order times, token, owner.
+// layout describes the format of a post-handshake frame. Header fields appear in the order times (wait and lease),
+// token, owner.
 type layout struct {
 	letter              byte
 	times, token, owner bool
@@ -125,7 +126,7 @@ var layouts = [OpKeySet + 1]layout{
 	OpError:    {letter: 'E'},
 }
 
-// hasKey reports whether the tail is the message's Key. Otherwise it is its Text.
+// hasKey reports whether the frame's tail holds Message.Key rather than Message.Text.
 func (l layout) hasKey() bool { return l.token || l.owner }
 
 // HeaderSize returns the number of bytes between the op byte and the tail of a frame.

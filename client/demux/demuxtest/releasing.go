@@ -17,7 +17,7 @@ func NewReleasingGrants(o demux.Options) (demux.Core, error) {
 type releasing struct {
 	demux.Core
 	keys    map[demux.OpID]string // the key of each acquire
-	lastOwn demux.OpID            // the IDs of the core's own releases count down, to stay clear of the callers' IDs
+	lastOwn demux.OpID            // ID of the last injected release; counts down to avoid callers' IDs
 }
 
 func (c *releasing) Step(now demux.Time, in *demux.Input) []demux.Effect {
