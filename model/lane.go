@@ -10,17 +10,17 @@ func grantOf(op *Op) grantID { return grantID{token: op.Token, key: op.Key} }
 
 // A grantUse summarizes what callers did with a grant.
 type grantUse struct {
-	recorded      bool  // some acquire carries the token
-	delivered     bool  // that acquire returned Granted to its caller
-	releaseCalled Stamp // when a caller first asked to release the grant, whatever came of it; Never if none did
+	recorded      bool  // the history contains an acquire with this token
+	delivered     bool  // the acquire returned Granted to its caller
+	releaseCalled Stamp // when a caller first asked to release the grant, successfully or not, or Never
 }
 
-// allowsLaneRelease reports whether a release that the client starts on its own, at the given instant, may end the
-// grant. It may only if no caller relies on the grant: either the grant was never delivered, or its caller has already
-// asked to release it.
+// allowsLaneRelease reports whether a client-initiated release that starts at the given instant may end the grant. This
+// is allowed only if no caller relies on the grant: either it was never delivered, or its caller has already asked to
+// release it.
 //
-// Any other lane release is unrequested, and the model gives it no effect. The server may well have freed the lock, but
-// the caller still believes that it holds it, so a second grant within the lease violates mutual exclusion.
+// The model ignores any other lane release as unrequested. Even if the server freed the lock, the caller still believes
+// it holds it, so a second grant during the lease violates mutual exclusion.
 func (u grantUse) allowsLaneRelease(at Stamp) bool {
 	return !u.delivered || u.releaseCalled.Before(at)
 }

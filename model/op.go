@@ -7,8 +7,8 @@ type Op struct {
 	Kind    Kind
 	Outcome Outcome
 	Tries   uint8  // releases only: how many times the request was at least partly written
-	Lane    bool   // releases only: the client sent it on its own, normally to free a grant that came too late
-	Client  int32  // the client or process that called
+	Lane    bool   // releases only: initiated by the client, usually to free a grant that arrived too late
+	Client  int32  // the calling client or process
 	Key     int32  // index into History.Keys
 	Line    int32  // line number in the history file, or 0 if there is no file
 	Call    Stamp  // when the operation was invoked
@@ -34,16 +34,16 @@ type Outcome uint8
 const (
 	// Granted means that an acquire obtained the lock.
 	Granted Outcome = iota + 1 // granted
-	// TimedOut means that the wait of an acquire elapsed without a grant.
+	// TimedOut means that an acquire's wait expired without a grant.
 	TimedOut // timed-out
 	// Busy means that the server refused to queue an acquire.
 	Busy // busy
-	// NotSent means that the request certainly had no effect.
+	// NotSent means that the request is guaranteed to have had no effect.
 	NotSent // not-sent
 	// Indeterminate means that the request may take effect at any time after its call, or never.
 	Indeterminate // indeterminate
 	// Released means that a release freed the lock.
 	Released // released
-	// NotFound means that the token of a release no longer held the lock.
+	// NotFound means that the token being released no longer held the lock.
 	NotFound // not-found
 )

@@ -7,10 +7,10 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Operations returns the history as input for Porcupine and the model [Lock]. The result points into h.Ops.
+// Operations converts the history into Porcupine operations for the [Lock] model. The result points into h.Ops.
 //
-// The history must be valid (see package history). Checking the result takes time exponential in the number of
-// concurrent operations. Package checker handles any valid history, of any size.
+// The history must be valid (see package history). Porcupine's running time is exponential in the number of concurrent
+// operations, so use package checker for large histories. It handles valid histories of any size.
 func (h *History) Operations() []porcupine.Operation {
 	var operations []porcupine.Operation
 	for op, outcome := range h.Outcomes() {
@@ -19,7 +19,7 @@ func (h *History) Operations() []porcupine.Operation {
 	return operations
 }
 
-// Operation returns op with the given outcome as a Porcupine operation. Its times are positions in the history.
+// Operation converts op and its outcome into a Porcupine operation, using history positions as timestamps.
 func Operation(op *Op, outcome Outcome) porcupine.Operation {
 	return porcupine.Operation{
 		ClientId: int(op.Client),
@@ -30,17 +30,19 @@ func Operation(op *Op, outcome Outcome) porcupine.Operation {
 	}
 }
 
-// Outcomes yields every operation with the outcome that the model should check. That is the recorded outcome, except
-// where the history knows more or less than the caller did:
+// Outcomes yields every operation along with the outcome that the model should check. This is normally the recorded
+// outcome, with the following exceptions:
 //
-//   - A reply that may be forged (see [Taint]) proves nothing, so it is Indeterminate.
-//   - So is a lane release of a grant that the recorder did not see.
-//   - A lane release that starts while a caller relies on the grant cannot end that grant, so it is NotSent. A caller
-//     relies on a grant that it receives until it asks to release it.
+//   - An operation whose reply may be forged (see [Taint]) is Indeterminate, because the reply proves nothing.
+//   - A lane release (see [Op.Lane]) is Indeterminate if the recorder never saw its grant.
+//   - A lane release that starts while a caller relies on the grant is NotSent, so that it cannot end the grant. A
+//     caller relies on a grant it receives until it asks to release it.
 //   - An Indeterminate acquire whose grant arrived late is Granted.
 //
-// It also yields an Indeterminate release for each request that the history implies but does not list: the first try
-// of a resent release that returned NotFound, and the lane release of a late grant if those are not recorded.
+// Outcomes also yields an Indeterminate release for each request that the history implies but does not list:
+//
+//   - the first attempt of a resent release that returned NotFound
+//   - the lane release of a late grant, if the history does not record lane releases
 func (h *History) Outcomes() iter.Seq2[*Op, Outcome] {
 	return func(yield func(*Op, Outcome) bool) {
 		tainted := h.tainted()
@@ -76,7 +78,7 @@ func (h *History) Outcomes() iter.Seq2[*Op, Outcome] {
 	}
 }
 
-// tainted returns the set of tokens whose replies prove nothing. Token 0 stands for the timeouts of a key.
+// tainted returns the key and token pairs whose replies may be forged. Token 0 represents all timeouts on the key.
 func (h *History) tainted() map[Taint]bool {
 	set := map[Taint]bool{}
 	for _, t := range h.Taints {

@@ -12,7 +12,7 @@ type Stamp struct {
 	At  int64 // nanoseconds on the recorder's clock; never decreases as Seq increases
 }
 
-// The minimum and the maximum stamp.
+// Always precedes every other stamp, and Never follows every other stamp.
 var (
 	Always = Stamp{Seq: math.MinInt64, At: math.MinInt64}
 	Never  = Stamp{Seq: math.MaxInt64, At: math.MaxInt64}
@@ -42,7 +42,7 @@ func (s Stamp) Later(t Stamp) Stamp {
 	return s
 }
 
-// After returns the first instant at which nanos nanoseconds have passed since s.
+// After returns the earliest stamp that is at least nanos nanoseconds after s.
 func (s Stamp) After(nanos int64) Stamp {
 	return s.Later(Stamp{Seq: math.MinInt64, At: s.At + nanos})
 }
@@ -50,8 +50,8 @@ func (s Stamp) After(nanos int64) Stamp {
 // String formats s as in a history file: "5@1000" is position 5 at 1,000 ns.
 func (s Stamp) String() string { return fmt.Sprintf("%d@%d", s.Seq, s.At) }
 
-// Seconds formats nanoseconds for people, with six decimals like a trace: "1.500000 s". Below a millisecond, where that
-// may leave too few digits, it prints nine if they are needed.
+// Seconds formats ns as seconds with six decimal places, as traces do: "1.500000 s". Values under a millisecond use
+// nine decimal places if six would lose precision.
 func Seconds(ns int64) string {
 	if ns < 0 {
 		return "-" + Seconds(-max(ns, -math.MaxInt64))

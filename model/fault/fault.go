@@ -1,67 +1,70 @@
-// Package fault has the table of the faults of a simulation.
+// Package fault defines the faults that a simulation can inject.
 //
-// A fault is one [Row], and everything but its effect follows from that row: how a seed draws its rate, when it may
-// strike, its name in traces and in "--faults", its coverage probe, how the summary counts it, and what the checker
-// must know of it. To add a fault, add a constant and a row to table.go, and ask for the fault where it can strike:
-// with Net.fault in package network, or with strikes in the cluster.
+// To add a fault, add a constant and a [Row] to table.go. Then, at the point where the fault should occur, call
+// Net.fault (in package network) or maybeInject (in package cluster) and implement the effect.
+//
+// The row determines everything else: how the fault's rate is drawn, when it may be injected, its name in traces and in
+// --faults, its coverage probe, how the sweep summary counts it, and how the checker treats it.
 package fault
 
 import "ticketing/model/probe"
 
-// A Fault is one way in which the network, a node, a clock or a caller can get in the way of a client.
+// A Fault is one way that the network, a node, a clock or a caller can disrupt a client.
 type Fault uint8
 
-// A Row is all that is known about a fault, apart from the code that carries it out.
+// A Row describes a fault. The fault's effect is implemented at the point where it is injected.
 type Row struct {
-	// Name is "component.what", such as "net.split". The coverage probe of the fault has the same name, and so has the
-	// draw that decides whether it strikes.
+	// Name has the form "component.fault", such as "net.split". It also names the fault's coverage probe and the random
+	// draw that decides whether to inject it.
 	Name string
-	// Text says what happens, as a clause.
+	// Text describes the fault in a lowercase clause, such as "a write fails".
 	Text string
-	// Quiet marks a fault that is so common and so mild that only a full trace shows it.
+	// Quiet marks a fault so common and mild that it is shown only in full traces.
 	Quiet bool
 
-	// Group is the group in whose count the fault is included, and whose rate of 0 turns it off.
+	// Group is the group that the fault is counted under. Setting the group's rate to 0 disables the fault.
 	Group Group
-	// Secondary says that a positive rate for the Group does not turn this fault on.
+	// Secondary marks a fault that is not enabled by setting a positive rate for its Group.
 	Secondary bool
 
-	// Per is the opportunity at which the fault may strike. Its rate is the probability that it then does.
+	// Per specifies where the fault can occur. The fault's rate is its probability at each such opportunity.
 	Per Opportunity
-	// When says in which parts of a run it may strike.
+	// When specifies the phases of a run in which the fault can be injected.
 	When When
-	// Swarm says how a seed draws its rate.
+	// Swarm specifies how each run draws the fault's rate.
 	Swarm Swarm
-	// Default is the rate of the fault until a scenario draws or sets another, as one in so many. Zero means never.
+	// Default is the rate used unless the scenario draws or sets one. A value of n means 1 in n, and 0 means never.
 	Default uint16
 
-	// Family makes the fault a variant of another. A variant has no rate of its own, and is only allowed or not. When
-	// the family strikes, one of its allowed variants is injected, and the trace names that.
+	// Family, if set, makes this fault a variant of another fault. A variant can be enabled or disabled but has no rate
+	// of its own. Whenever the family is drawn, one of its enabled variants is injected and recorded in the trace.
 	Family Fault
-	// After is a fault without which this one has hardly an opportunity. Whoever asks for this one gets both.
+	// After is a prerequisite fault, without which this fault would rarely have a chance to occur. Requesting this
+	// fault also enables the prerequisite.
 	After Fault
-	// Nodes is the least number of nodes with which the fault can strike, if that is more than one.
+	// Nodes is the minimum cluster size for the fault, or 0 if a single node is enough.
 	Nodes int
-	// Needs is what the fault requires of the client. It is off for any other client.
+	// Needs is the client capability that the fault requires. The fault is disabled for clients that lack it.
 	Needs Need
 
-	// Breaks is the ID of the assumption that the server breaks with this fault, such as "a-token". The checks must
-	// report that, and may demand nothing of the client afterwards.
+	// Breaks is the ID of the server assumption that this fault violates, such as "a-token". The checkers must report
+	// the violation and must not blame the client for anything that follows.
 	Breaks string
-	// Shows says that callers see the damage of the broken assumption in about a third of the runs or more.
+	// VisibleToCallers is true if callers can observe the violated assumption in roughly a third of runs or more.
 	Shows bool
-	// Poses says that the node is broken for good, and still passes the leader check.
+	// PassesLeaderCheck is true if the fault creates a false leader: a permanently broken node that still passes the
+	// leader check.
 	Poses bool
-	// Suspends says that the client does not run for the length of the event's Pause.
+	// Suspends is true if the fault stops the client for the duration given by the trace event's Pause field.
 	Suspends bool
 }
 
-// An Opportunity is a point at which a fault can strike. It completes "Per ...".
+// An Opportunity is a point at which a fault can be injected. "ticketsim list faults" prints it after the word "Per".
 type Opportunity string
 
-// The opportunities that several faults share.
+// Opportunities shared by several faults.
 const (
-	Turn       Opportunity = "turn" // of the nemesis, which takes up to 30 in a burst
+	Turn       Opportunity = "turn" // a nemesis turn; there are up to 30 per fault burst
 	Dial       Opportunity = "dial"
 	Connection Opportunity = "connection"
 	Write      Opportunity = "write"
@@ -72,42 +75,43 @@ const (
 	Acquire    Opportunity = "acquire"
 	Release    Opportunity = "release"
 
-	// Run marks a fault that follows from how a run is set up, such as a small buffer. It is never drawn during the
-	// run, and every positive rate means the same.
+	// Run marks a fault caused by the run's configuration, such as a small buffer. No draws are made for it during the
+	// run, so all positive rates are equivalent.
 	Run Opportunity = "run"
 )
 
-// When is the part of a run in which a fault may strike.
+// When specifies the phases of a run in which a fault can be injected.
 type When uint8
 
-// The parts of a run.
+// Values for [Row.When], from most to least restrictive.
 const (
-	// InBursts leaves healthy periods, in which the client has to recover.
+	// InBursts limits the fault to fault bursts, leaving healthy periods in which the client must recover.
 	InBursts When = iota
-	// WhileWorking adds those periods until the callers have started their last acquire. It spares the recovery
-	// phase, whose replies must be in time.
+	// WhileWorking also allows the fault between bursts, until the callers start their last acquire. It excludes the
+	// recovery phase, where replies must arrive on time.
 	WhileWorking
-	// Always is for what cannot keep a correct client from recovering.
+	// Always allows the fault at any time. Use it only for faults that cannot prevent a correct client from recovering.
 	Always
 )
 
-// A Swarm says how a seed draws the rate of a fault (swarm testing). The zero Swarm makes no draw.
+// A Swarm specifies how each run draws a fault's rate, for swarm testing. With the zero Swarm, no rate is drawn.
 type Swarm struct {
-	// OneIn lists the possible rates, each as one in so many opportunities. Zero means never. Shrinking prefers the
-	// first. Replay files store the index.
+	// OneIn lists the possible rates. A value of n means 1 in n opportunities, and 0 means never. Order matters because
+	// shrinking prefers the first entry and replay files store an index into the list.
 	OneIn []uint16
-	// Even makes all of OneIn equally likely. Otherwise a run takes the first, unless it enables the fault.
+	// Even makes all entries in OneIn equally likely. If Even is false, a run uses the first entry unless the fault is
+	// among those randomly enabled for that run.
 	Even bool
-	// Runs, if not zero, enables the fault in one of so many runs, and not as often as the other faults.
+	// Runs, if nonzero, overrides how often the fault is enabled. A value of n enables it in 1 in n runs.
 	Runs uint16
-	// Draw is the name of the draw in replay files, if that does not follow from the name of the fault.
+	// Draw overrides the draw's name in replay files. By default, the name is derived from the fault's name.
 	Draw string
 }
 
-// upTo draws one of three rates, the highest of which is one in n, if the run enables the fault.
+// upTo returns a Swarm that picks a rate of 1 in 16n, 1 in 4n or 1 in n for runs that enable the fault.
 func upTo(n uint16) Swarm { return Swarm{OneIn: []uint16{0, 16 * n, 4 * n, n}} }
 
-// oneOf draws one of the given rates. Repeating one gives it more weight.
+// oneOf returns a Swarm that picks uniformly from the given rates. Repeat a rate to give it more weight.
 func oneOf(oneIn ...uint16) Swarm { return Swarm{OneIn: oneIn, Even: true} }
 
 func (s Swarm) named(draw string) Swarm {
@@ -115,27 +119,27 @@ func (s Swarm) named(draw string) Swarm {
 	return s
 }
 
-// A Need is something that a fault requires of the client. It completes "Needs ...".
+// A Need is a client capability that a fault requires. "ticketsim list faults" prints it after the word "Needs".
 type Need string
 
-// The needs.
+// Values for [Row.Needs].
 const (
 	Cancelling  Need = "a client that can cancel"
-	Deadlines   Need = "a client that takes deadlines"
-	Repeating   Need = "a client that takes repeated releases"
+	Deadlines   Need = "a client that supports deadlines"
+	Repeating   Need = "a client that supports repeated releases"
 	Closing     Need = "a client that can be closed"
 	Wire03      Need = "wire 0.3"
 	Wire04      Need = "wire 0.4"
 	WallClock   Need = "a client with a wall clock"
 	Guest       Need = "a Go client that runs as WebAssembly"
 	Process     Need = "a driver"
-	InProcess   Need = "a Go client on wire 0.3, and a short run"
-	Contexts    Need = "a Go client that runs as WebAssembly, and can cancel"
+	InProcess   Need = "a Go client on wire 0.3 and a short run"
+	Contexts    Need = "a Go client that runs as WebAssembly and can cancel"
 	Preemptible Need = "a guest or a driver that can cancel"
-	TLS         Need = "the client full"
+	TLS         Need = "--client full"
 )
 
-// What follows from the table.
+// Lookup tables that init builds from the fault table.
 var (
 	probes   [Num]probe.Probe
 	variants [Num][]Fault
@@ -150,7 +154,7 @@ func init() {
 	}
 }
 
-// All yields every fault in the order of the table, which leaves out None.
+// All yields every fault except None, in table order.
 func All(yield func(Fault) bool) {
 	for f := None + 1; int(f) < Num && yield(f); f++ {
 	}
@@ -166,7 +170,7 @@ func Named(name string) Fault {
 	return None
 }
 
-// Row returns the row of f, which the caller must not modify. The row of None is zero.
+// Row returns f's table row, which the caller must not modify. The row for None is the zero Row.
 func (f Fault) Row() *Row { return &table[f] }
 
 // String returns the name of f, such as "net.split".
@@ -181,7 +185,7 @@ func (f Fault) AltersFrames() bool { return f.In(Byzantine) || f == BadChallenge
 // Variants returns the faults whose [Row.Family] is f. The caller must not modify them.
 func (f Fault) Variants() []Fault { return variants[f] }
 
-// IsFamily reports whether f has variants. Traces and summaries then have those, and never f itself.
+// IsFamily reports whether f has variants. If so, traces and summaries show the variants instead of f.
 func (f Fault) IsFamily() bool { return variants[f] != nil }
 
 // Probe returns the coverage probe that counts f, which must not be None.

@@ -31,7 +31,7 @@ func TestEveryFaultHasACompleteRow(t *testing.T) {
 			continue
 		}
 
-		// A variant strikes with its family, and a rate for their group must reach both.
+		// A variant is injected through its family, so both must be in the same group for a group rate to apply.
 		require.Less(t, row.Family, f)
 		require.Equal(t, row.Family.Row().Group, row.Group, f)
 		require.Empty(t, row.Per, f)

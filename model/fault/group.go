@@ -1,9 +1,10 @@
 package fault
 
-// A Group is a kind of fault. Users can name it in "--faults", and the summary of a sweep counts it.
+// A Group is a category of related faults. Users can pass a group's name to --faults, and the sweep summary reports a
+// count for each group.
 type Group uint8
 
-// The groups, in the order of the summary.
+// The groups, in the order the sweep summary lists them.
 const (
 	NoGroup Group = iota
 	Reordering
@@ -41,7 +42,7 @@ var groupNames = [numGroups]string{
 	Cancellations:   "cancellation",
 }
 
-// Groups yields every group, which leaves out NoGroup.
+// Groups yields every group except NoGroup.
 func Groups(yield func(Group) bool) {
 	for g := NoGroup + 1; g < numGroups && yield(g); g++ {
 	}
@@ -50,7 +51,8 @@ func Groups(yield func(Group) bool) {
 // String returns the name of g, such as "drop".
 func (g Group) String() string { return groupNames[g] }
 
-// Ways returns the faults that can get the rate that a user gives to g. Each run picks one of them.
+// PrimaryFaults returns the faults in g that are neither secondary nor variants. When the user sets a rate for g, each
+// run picks one of these faults and applies the rate to it.
 func (g Group) Ways() (ways []Fault) {
 	for f := range All {
 		if row := f.Row(); row.Group == g && !row.Secondary && row.Family == None {

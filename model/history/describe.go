@@ -8,11 +8,11 @@ import (
 	"ticketing/model/trace"
 )
 
-// Describe returns a sentence about h.Ops[i], with the short names of a trace and with times in seconds. If the
-// operation was read from a file, the sentence starts with its line.
+// Describe returns a sentence describing h.Ops[i]. Names are shortened as in traces, and times are in seconds. If the
+// operation was read from a file, the sentence starts with its line number.
 func Describe(h *model.History, i int) string {
 	op := &h.Ops[i]
-	call := fmt.Sprintf("%s calls %v of lock %s", Caller(h, op), op.Kind, trace.Shorten(h.Keys[op.Key]))
+	call := fmt.Sprintf("%s calls %v on lock %s", Caller(h, op), op.Kind, trace.Shorten(h.Keys[op.Key]))
 	if op.Line > 0 {
 		call = location(h, i) + ": " + call
 	}
@@ -22,7 +22,7 @@ func Describe(h *model.History, i int) string {
 		details = ", token " + trace.NumberText(op.Token)
 	}
 	if op.Tries > 1 {
-		details += fmt.Sprintf(", %d tries", op.Tries)
+		details += fmt.Sprintf(", %d attempts", op.Tries)
 	}
 	if op.Lane {
 		details += ", for no caller"
@@ -40,7 +40,7 @@ func Describe(h *model.History, i int) string {
 		call, model.Seconds(op.Call.At), model.Seconds(op.Return.At), op.Outcome, details)
 }
 
-// Caller returns the name of the caller of op: the one that h.CallerName gives, or else one like "client 3".
+// Caller returns the display name of op's caller. It uses h.CallerName, falling back to a name like "client 3".
 func Caller(h *model.History, op *model.Op) string {
 	var name string
 	if h.CallerName != nil {

@@ -97,12 +97,12 @@ func TestIOErrors(t *testing.T) {
 
 func TestDescribe(t *testing.T) {
 	for line, want := range map[string]string{
-		"acquire c1 k 1@100 2@2000 wait 0 busy": "acquire of lock k, at 0.000000100 s; at 0.000002 s it returns busy",
+		"acquire c1 k 1@100 2@2000 wait 0 busy": "acquire on lock k, at 0.000000100 s; at 0.000002 s it returns busy",
 		"acquire c1 the-ledger-of-the-head-office 1@-1500000000 2@0 wait 0 granted 9007199254740991 lease 1500": "" +
-			"acquire of lock the-ledger…ead-office, at -1.500000 s; " +
+			"acquire on lock the-ledger…ead-office, at -1.500000 s; " +
 			"at 0.000000 s it returns granted, token 900…740991",
-		"release c1 k 1@1000000001 2@2000000000 token 7 tries 2 lane not-found": "release of lock k, token 7, " +
-			"2 tries, for no caller, at 1.000000 s; at 2.000000 s it returns not-found",
+		"release c1 k 1@1000000001 2@2000000000 token 7 tries 2 lane not-found": "release on lock k, token 7, " +
+			"2 attempts, for no caller, at 1.000000 s; at 2.000000 s it returns not-found",
 	} {
 		h, err := history.Read(strings.NewReader(header + line + "\n"))
 		require.NoError(t, err)
@@ -117,20 +117,20 @@ func (f failingWriter) Write([]byte) (int, error) { return 0, f.err }
 func TestReadErrors(t *testing.T) {
 	const text = header + "acquire c1 k 1@0 2@0 wait 0 "
 	for _, c := range []struct{ in, want string }{
-		{"", "line 1: an empty file"},
-		{"# only a comment\n", "line 1: an empty file"},
+		{"", "line 1: empty file"},
+		{"# only a comment\n", "line 1: empty file"},
 		{"\x1f\x8b\x08\x00", "line 1: the file is compressed with gzip"},
 		{"\xff\xfet\x00i\x00", "line 1: the file is in UTF-16"},
 		{"\xef\xbb\xbf" + header, "line 1: the file begins with a byte order mark (BOM)"},
-		{"ELF nonsense\n", `line 1: not the header of a ticketing history: "ELF nonsense"`},
-		{"key k\n", "line 1: not the header"},
-		{"{}\n", "line 1: not the header"},
-		{"ticketing-history 2 new fields\n", "line 1: version 2 of the format, want 1"},
-		{"ticketing-history 1 drift 1000001 lane recorded\n", "line 1: a drift of 1000001 ppm"},
+		{"ELF nonsense\n", `line 1: not a ticketing history header: "ELF nonsense"`},
+		{"key k\n", "line 1: not a ticketing history header"},
+		{"{}\n", "line 1: not a ticketing history header"},
+		{"ticketing-history 2 new fields\n", "line 1: format version 2, want 1"},
+		{"ticketing-history 1 drift 1000001 lane recorded\n", "line 1: drift of 1000001 ppm"},
 		{strings.Replace(header, "recorded", "maybe", 1), `line 1: "maybe", want "recorded"`},
-		{header + "\n# comment\n" + header, "line 4: a second header"},
+		{header + "\n# comment\n" + header, "line 4: duplicate header"},
 		{text + "busy" + strings.Repeat(" ", 4096) + "\n", "line 2: longer than 4096 bytes"},
-		{text + "bu", "line 2: the file ends within the line"},
+		{text + "bu", "line 2: the file ends in the middle of the line"},
 		{text + "gone\n", `line 2: "outcome" is "gone", want an outcome`},
 		{text + "busy\r\n", "line 2: ends with CRLF"},
 		{text + "busy\x00\n", `line 2: "outcome" is "busy\x00"`},
@@ -141,8 +141,8 @@ func TestReadErrors(t *testing.T) {
 		{text + "granted 7 lease 3 x\n", `line 2: "x", want the end of the line`},
 		{header + "acquire x1 k 1@0 2@0 wait 0 busy\n", `line 2: "client" is "x1"`},
 		{header + "acquire c1 k 1 2@0 wait 0 busy\n", `line 2: "call" is "1", want a position and nanoseconds`},
-		{header + "acquire c1 k\xff 1@0 2@0 wait 0 busy\n", "line 2: a key with the byte 0xff"},
-		{header + "key " + strings.Repeat("k", 201) + "\n", "line 2: a key of 201 bytes"},
+		{header + "acquire c1 k\xff 1@0 2@0 wait 0 busy\n", "line 2: key contains byte 0xff"},
+		{header + "key " + strings.Repeat("k", 201) + "\n", "line 2: key is 201 bytes"},
 		{header + "key\n", `line 2: "key" is missing`},
 		{header + "taint k\n", `line 2: "token" is missing`},
 		{header + "steal c1 k 1@0 2@0\n", `line 2: "steal", want acquire, release, key or taint`},

@@ -5,7 +5,8 @@ import (
 	"ticketing/model/trace"
 )
 
-// OutcomeOf returns what the outcome of a call proves about the service, for a history. It returns 0 for Close.
+// OutcomeOf converts a trace outcome to a history outcome, keeping only what it proves about the service. It returns 0
+// for the outcome of Close.
 func OutcomeOf(o trace.Outcome) model.Outcome {
 	switch o {
 	case trace.Granted:
@@ -20,19 +21,20 @@ func OutcomeOf(o trace.Outcome) model.Outcome {
 		return model.NotFound
 	case trace.NotSent, trace.Refused:
 		return model.NotSent
-	case trace.Expired: // Without a reply T, there is no proof that the lock was held.
+	case trace.Expired: // Only a T reply from the server proves that the lock was held.
 		return model.NotSent
 	case trace.Indeterminate, trace.Failed, trace.Cancelled:
 		return model.Indeterminate
-	case trace.Declined: // The caller learns no token.
+	case trace.Declined: // The caller never sees the token.
 		return model.Indeterminate
 	case trace.OutcomeNone, trace.Closed:
 	}
 	return 0
 }
 
-// WaitMayBeOver reports whether a client's own timer may have ended an acquire's wait after the elapsed time. It allows
-// for one second of rounding, as the "terms" guarantee in client/PROTOCOL.md does.
+// WaitMayBeOver reports whether enough time has elapsed for the client's own timer to have ended an acquire's wait.
+// Like the "terms" guarantee in client/PROTOCOL.md, it allows one second for rounding.
 //
-// If it returns false, the timer cannot explain [trace.Expired], so a recorder should enter that outcome as TimedOut.
+// If it returns false, a [trace.Expired] outcome cannot be due to the client's timer and should be recorded as
+// TimedOut.
 func WaitMayBeOver(wait, elapsed trace.Time) bool { return elapsed >= wait-trace.Second }

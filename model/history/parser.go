@@ -8,23 +8,23 @@ import (
 	"ticketing/model"
 )
 
-// A parser consumes the words of one line from left to right. It keeps the first error, so that its user can read the
-// whole line and check once, with end. After an error the values that it returns mean nothing.
+// A parser consumes the words of one line from left to right. It remembers the first error, so callers can parse a
+// whole line and then check for errors once by calling end. Values returned after an error are meaningless.
 //
-// A parameter called what names the expected word in errors.
+// Several methods take a "what" parameter, which describes the expected word in error messages.
 type parser struct {
 	rest string // the words that have not been consumed
 	err  error
 }
 
-// fail records err, which may be nil, unless there is an earlier error.
+// fail records err unless an error is already recorded. A nil err has no effect.
 func (p *parser) fail(err error) {
 	if p.err == nil {
 		p.err = err
 	}
 }
 
-// end returns the first error of the line. Words that are left over are an error.
+// end returns the first error on the line. Unconsumed words count as an error.
 func (p *parser) end() error {
 	if p.rest != "" {
 		p.fail(fmt.Errorf("%.40q, want the end of the line", p.rest))
@@ -32,7 +32,7 @@ func (p *parser) end() error {
 	return p.err
 }
 
-// word consumes any word.
+// word consumes and returns the next word.
 func (p *parser) word(what string) (word string) {
 	word, p.rest, _ = strings.Cut(p.rest, " ")
 	if word == "" {
@@ -63,7 +63,7 @@ func (p *parser) unsigned(what string, bits int) uint64 {
 	word := p.word(what)
 	n, err := strconv.ParseUint(word, 10, bits)
 	if err != nil {
-		p.fail(fmt.Errorf("%q is %.40q, want a number in its range", what, word))
+		p.fail(fmt.Errorf("%q is %.40q, want a number in range", what, word))
 	}
 	return n
 }
@@ -79,7 +79,7 @@ func (p *parser) client() int32 {
 	word := p.word("client")
 	n, err := strconv.ParseInt(strings.TrimPrefix(word, "c"), 10, 32)
 	if err != nil {
-		p.fail(fmt.Errorf(`"client" is %.40q, want c and a number`, word))
+		p.fail(fmt.Errorf(`"client" is %.40q, want c followed by a number`, word))
 	}
 	return int32(n)
 }

@@ -16,7 +16,7 @@ const lineMax = 4096
 // version is the only supported version of the format.
 const version = 1
 
-// wrongEncodings recognizes unsupported encodings by their first bytes.
+// wrongEncodings lists the magic bytes of unsupported file encodings, with advice for the user.
 var wrongEncodings = []struct{ magic, advice string }{
 	{"\x1f\x8b", "the file is compressed with gzip: decompress it first"},
 	{"\xff\xfe", "the file is in UTF-16: convert it to UTF-8"},
@@ -49,7 +49,7 @@ func Read(in io.Reader) (*model.History, error) {
 		}
 	}
 	if r.history == nil {
-		return nil, errors.New("line 1: an empty file, not a ticketing history")
+		return nil, errors.New("line 1: empty file, not a ticketing history")
 	}
 	return r.history, nil
 }
@@ -61,7 +61,7 @@ func readLine(in *bufio.Reader) (string, error) {
 	case err == bufio.ErrBufferFull || len(b) > lineMax: // the caller may have supplied a larger buffer
 		return "", fmt.Errorf("longer than %d bytes", lineMax)
 	case err == io.EOF && len(b) > 0:
-		return "", errors.New("the file ends within the line")
+		return "", errors.New("the file ends in the middle of the line")
 	case err != nil:
 		return "", err
 	case len(b) > 1 && b[len(b)-2] == '\r':
@@ -104,7 +104,7 @@ func (r *reader) add(text string, line int32) error {
 		}
 		h.Ops = append(h.Ops, op)
 	case "ticketing-history":
-		return errors.New("a second header")
+		return errors.New("duplicate header")
 	default:
 		return fmt.Errorf("%.40q, want acquire, release, key or taint", first)
 	}
@@ -113,10 +113,10 @@ func (r *reader) add(text string, line int32) error {
 
 func readHeader(p *parser) (h model.Header) {
 	if !p.accept("ticketing-history") {
-		p.fail(fmt.Errorf("not the header of a ticketing history: %.40q", p.rest))
+		p.fail(fmt.Errorf("not a ticketing history header: %.40q", p.rest))
 	}
 	if v := p.unsigned("version", 32); v != version {
-		p.fail(fmt.Errorf("version %d of the format, want %d", v, version))
+		p.fail(fmt.Errorf("format version %d, want %d", v, version))
 	}
 	h.DriftPPM = uint32(p.named("drift", 32))
 	p.expect("lane")
@@ -129,7 +129,7 @@ func readHeader(p *parser) (h model.Header) {
 	return h
 }
 
-// readCall reads the words that all operations begin with: "c3 printer 5@1000 9@2000".
+// readCall reads the fields common to all operations, such as "c3 printer 5@1000 9@2000".
 func (r *reader) readCall(p *parser) (op model.Op) {
 	op.Client = p.client()
 	op.Key = r.readKey(p)
@@ -158,7 +158,7 @@ func readRelease(p *parser, op *model.Op) {
 	op.Outcome = p.outcome()
 }
 
-// readKey reads a key and returns its index. It adds the key to the history on first mention.
+// readKey reads a key and returns its index, adding the key to the history if it is new.
 func (r *reader) readKey(p *parser) int32 {
 	key := p.word("key")
 	if i, ok := r.keys[key]; ok {

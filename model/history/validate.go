@@ -10,20 +10,20 @@ import (
 	"ticketing/model"
 )
 
-// Limits of a valid history. Within them, the sum of a time and a lease cannot overflow.
+// Limits on a valid history. They ensure that adding a lease to a timestamp cannot overflow.
 const (
 	DriftPPMMax = 1_000_000 // at this drift, a lease may expire immediately
-	AtMax       = 1 << 62   // magnitude of Stamp.At; as Unix time, the year 2116
-	SeqMax      = 1<<36 - 1 // Stamp.Seq; the minimum is 0
-	MillisMax   = 1<<31 - 1 // Op.Wait and Op.Lease
-	opsMax      = 1 << 26   // number of operations; this many take 4 GiB
-	keyBytesMax = 200       // length of a key
+	AtMax       = 1 << 62   // maximum absolute value of Stamp.At; the year 2116 in Unix time
+	SeqMax      = 1<<36 - 1 // maximum Stamp.Seq; the minimum is 0
+	MillisMax   = 1<<31 - 1 // maximum Op.Wait and Op.Lease
+	opsMax      = 1 << 26   // maximum number of operations, which occupy 4 GiB at this limit
+	keyBytesMax = 200       // maximum key length
 )
 
 var errTooManyOps = fmt.Errorf("more than %d operations", opsMax)
 
-// A Validator detects malformed histories, which only a faulty recorder can produce. The history of a faulty client or
-// service is still valid: finding those bugs is the checker's job.
+// A Validator detects malformed histories, which indicate a bug in the recorder. A history from a buggy client or
+// service is still well formed; finding those bugs is the checker's job.
 //
 // The zero Validator is ready to use. It reuses its buffers between calls and is not safe for concurrent use.
 type Validator struct {
@@ -46,7 +46,7 @@ func (v *Validator) Validate(h *model.History) error {
 	for i := range h.Ops {
 		op := &h.Ops[i]
 		if op.Key < 0 || int(op.Key) >= len(h.Keys) {
-			return OpError(h, i, fmt.Errorf("key %d of %d", op.Key, len(h.Keys)))
+			return OpError(h, i, fmt.Errorf("key index %d is out of range for %d keys", op.Key, len(h.Keys)))
 		}
 		if err := validateOp(op); err != nil {
 			return OpError(h, i, err)
@@ -54,7 +54,8 @@ func (v *Validator) Validate(h *model.History) error {
 	}
 	for _, t := range h.Taints {
 		if t.Key < 0 || int(t.Key) >= len(h.Keys) {
-			return fmt.Errorf("taint of token %d on key %d of %d", t.Token, t.Key, len(h.Keys))
+			return fmt.Errorf("taint for token %d: key index %d is out of range for %d keys",
+				t.Token, t.Key, len(h.Keys))
 		}
 	}
 	return v.validateOrder(h)
@@ -62,7 +63,7 @@ func (v *Validator) Validate(h *model.History) error {
 
 func validateHeader(h *model.Header) error {
 	if h.DriftPPM > DriftPPMMax {
-		return fmt.Errorf("a drift of %d ppm is above %d", h.DriftPPM, DriftPPMMax)
+		return fmt.Errorf("drift of %d ppm exceeds %d", h.DriftPPM, DriftPPMMax)
 	}
 	return nil
 }
@@ -84,16 +85,16 @@ func (v *Validator) validateKeys(keys []string) error {
 	return nil
 }
 
-// validateKey returns an error unless key has 1 to 200 bytes of valid UTF-8 without a space, CR or LF.
-// That includes every key of the wire protocol.
+// validateKey checks that key is 1 to 200 bytes of valid UTF-8 with no space, CR or LF. Every key allowed by the wire
+// protocol passes.
 func validateKey(key string) error {
 	if len(key) == 0 || len(key) > keyBytesMax {
-		return fmt.Errorf("a key of %d bytes, want 1 to %d", len(key), keyBytesMax)
+		return fmt.Errorf("key is %d bytes long, want 1 to %d", len(key), keyBytesMax)
 	}
 	for i, r := range key {
 		invalid := r == utf8.RuneError && !strings.HasPrefix(key[i:], string(utf8.RuneError))
 		if invalid || r == ' ' || r == '\r' || r == '\n' {
-			return fmt.Errorf("a key with the byte %#02x, want UTF-8 without a space, CR or LF", key[i])
+			return fmt.Errorf("key contains byte %#02x, want UTF-8 without a space, CR or LF", key[i])
 		}
 	}
 	return nil
@@ -109,7 +110,7 @@ func validateOp(op *model.Op) error {
 		return fmt.Errorf("called at %d ns and returned at %d ns, want the call first, in ±%d",
 			op.Call.At, op.Return.At, int64(AtMax))
 	case !canEndAs(op.Kind, op.Outcome):
-		return fmt.Errorf("the kind %v cannot end as %v", op.Kind, op.Outcome)
+		return fmt.Errorf("%v cannot have outcome %v", op.Kind, op.Outcome)
 	case op.Kind == model.Acquire:
 		return validateAcquire(op)
 	}
@@ -133,9 +134,9 @@ func validateAcquire(op *model.Op) error {
 	hasGrant := op.Outcome == model.Granted || lateGrant
 	switch {
 	case op.Tries != 0 || op.Lane:
-		return errors.New("tries and lane belong to a release")
+		return errors.New("tries and lane are valid only for a release")
 	case op.Wait > MillisMax || op.Lease > MillisMax:
-		return fmt.Errorf("a wait of %d ms and a lease of %d ms, want at most %d", op.Wait, op.Lease, MillisMax)
+		return fmt.Errorf("wait is %d ms and lease is %d ms, want at most %d", op.Wait, op.Lease, MillisMax)
 	case hasGrant && op.Token == 0:
 		return fmt.Errorf("%v without a token", op.Outcome)
 	case hasGrant && op.Lease == 0:
@@ -149,7 +150,7 @@ func validateAcquire(op *model.Op) error {
 func validateRelease(op *model.Op) error {
 	switch {
 	case op.Wait != 0 || op.Lease != 0:
-		return errors.New("a wait and a lease belong to an acquire")
+		return errors.New("wait and lease are valid only for an acquire")
 	case op.Token == 0:
 		return fmt.Errorf("%v without a token", op.Outcome)
 	case (op.Outcome == model.NotSent) != (op.Tries == 0):
@@ -160,8 +161,8 @@ func validateRelease(op *model.Op) error {
 
 // validateOrder checks that positions are unique and that time never decreases as positions increase.
 func (v *Validator) validateOrder(h *model.History) error {
-	// Each stamp is packed into an integer, which sorts fast: its position, then the index of its operation, then one
-	// bit that is set for a return.
+	// Pack each stamp into an integer for fast sorting. From high bits to low, the integer holds the position, the
+	// operation's index, and a bit that is set for returns.
 	const indexBits = 27 // enough for 2*opsMax stamps
 	v.order = slices.Grow(v.order[:0], 2*len(h.Ops))
 	for i := range h.Ops {
@@ -180,7 +181,7 @@ func (v *Validator) validateOrder(h *model.History) error {
 			s = h.Ops[i].Return
 		}
 		if s.Seq == last.Seq {
-			return OpError(h, i, fmt.Errorf("position %d is taken twice", s.Seq))
+			return OpError(h, i, fmt.Errorf("position %d is used twice", s.Seq))
 		}
 		if s.At < last.At {
 			return OpError(h, i, fmt.Errorf("the clock goes back from %d ns at position %d to %d ns at position %d",
@@ -191,7 +192,7 @@ func (v *Validator) validateOrder(h *model.History) error {
 	return nil
 }
 
-// OpError prefixes err with the line of h.Ops[i], or with its index if it was not read from a file.
+// OpError prefixes err with the line number of h.Ops[i], or with the index i if the history was not read from a file.
 func OpError(h *model.History, i int, err error) error {
 	return fmt.Errorf("%s: %w", location(h, i), err)
 }

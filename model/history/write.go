@@ -10,7 +10,7 @@ import (
 
 // WriteText writes h, which must be valid, as a history file. It returns the first error from w.
 func WriteText(w io.Writer, h *model.History) error {
-	out := bufio.NewWriter(w) // keeps the first error for Flush
+	out := bufio.NewWriter(w) // Flush reports the first write error
 	lane := "unrecorded"
 	if h.Header.LaneRecorded {
 		lane = "recorded"
@@ -33,7 +33,7 @@ func WriteText(w io.Writer, h *model.History) error {
 	return out.Flush()
 }
 
-// formatOp returns the line for op.
+// formatOp formats op as a line in a history file.
 func formatOp(h *model.History, op *model.Op) string {
 	start := fmt.Sprintf("%v c%d %s %v %v", op.Kind, op.Client, h.Keys[op.Key], op.Call, op.Return)
 	switch {

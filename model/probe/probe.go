@@ -1,15 +1,15 @@
 // Package probe implements coverage probes, after FoundationDB's CODE_PROBE.
 //
-// A probe counts a rare branch, fault or interleaving. A long sweep fails if a probe was never hit, because the
-// simulations then no longer test what the probe stands for. The client core, the network, the cluster and the
-// checkers all count with this package.
+// A probe counts how often a rare branch, fault or interleaving occurs. A long sweep fails if any probe is never hit,
+// because that means the simulations no longer cover the case. The client core, the network, the cluster and the
+// checkers all use probes.
 package probe
 
 import (
 	"slices"
 )
 
-// maxProbes bounds the probes of a program.
+// maxProbes is the maximum number of probes a program can register.
 const maxProbes = 512
 
 // A Probe identifies one counter. Declare it with [New], in an unexported package-level variable.
@@ -34,29 +34,29 @@ func New(name string) Probe {
 // String returns the name under which p was registered.
 func (p Probe) String() string { return names[p] }
 
-// Counts holds the number of hits of every probe. The zero value is ready to use. It is not safe for concurrent use.
+// Counts holds a hit count for every probe. The zero value is ready to use. It is not safe for concurrent use.
 type Counts struct {
 	hits [maxProbes]uint64
 }
 
-// Hit counts one hit of p. It does nothing if c is nil, as it is outside simulations.
+// Hit increments p's count. It does nothing if c is nil, which is the case outside simulations.
 func (c *Counts) Hit(p Probe) {
 	if c != nil {
 		c.hits[p]++
 	}
 }
 
-// Hits returns the number of hits of p.
+// Hits returns the number of times p was hit.
 func (c *Counts) Hits(p Probe) uint64 { return c.hits[p] }
 
-// Add adds the hits of other to c.
+// Add adds the counts in other to c.
 func (c *Counts) Add(other *Counts) {
 	for p, n := range other.hits[:len(names)] {
 		c.hits[p] += n
 	}
 }
 
-// Take returns the hits of every registered probe by name, including those with none, and resets c.
+// Take returns the hit counts by probe name, including zero counts, and resets c.
 func (c *Counts) Take() map[string]uint64 {
 	hits := make(map[string]uint64, len(names))
 	for p, name := range names {
@@ -66,8 +66,8 @@ func (c *Counts) Take() map[string]uint64 {
 	return hits
 }
 
-// Attach calls v.SetProbes(c) if v has such a method. It serves owners of an interface value, such as a client core,
-// of which only some implementations have probes.
+// Attach calls v.SetProbes(c) if v implements that method. Use it for interface values, such as client cores, where
+// only some implementations have probes.
 func (c *Counts) Attach(v any) {
 	if p, ok := v.(interface{ SetProbes(*Counts) }); ok {
 		p.SetProbes(c)

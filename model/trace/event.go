@@ -1,8 +1,8 @@
-// Package trace defines the typed events of a simulation and formats them for people.
+// Package trace defines simulation events and formats them for display.
 //
-// A simulation advances in steps, and each step emits events in the order in which they happen: calls and outcomes,
-// frames and bytes, commits, and faults. The invariant checkers, the history recorder and the reports all consume this
-// one stream. The events describe what can be observed of any Ticketing client; they depend on no implementation.
+// A simulation advances in steps. Each step emits events in order: calls and outcomes, frames and bytes, commits, and
+// faults. The invariant checkers, the history recorder and the reports all consume the same event stream. Events
+// describe only externally observable behavior, so they apply to any Ticketing client.
 //
 // All events share the type [Event]. Its [Kind] determines which fields are set.
 package trace
@@ -14,7 +14,7 @@ import (
 
 //go:generate go tool -modfile=../../.ci/go.mod stringer -type=Kind -linecomment
 
-// None is the index of an absent client or node, and of an absent or unknown key.
+// None is the index used when there is no client, node or key, or when the key is unknown.
 const None = -1
 
 // Upper bounds on the size of a simulation.
@@ -25,34 +25,39 @@ const (
 	MaxIncarnations = 8 // per client
 )
 
-// A ConnID identifies a connection of one client incarnation. Zero means none.
+// A ConnID identifies a connection within one client incarnation. Zero means no connection.
 type ConnID uint64
 
 // An Owner identifies an acquire.
 type Owner struct {
-	// Client is the client that wrote the owner or, if no client did, the client to which it was sent. It is None in an
-	// event without an owner.
+	// Client is the client that sent this owner or, if none did, the client that received it. It is None if the event
+	// has no owner.
 	Client int16
-	// N is the owner on the wire. It is opaque, and 0 is valid. Wire 0.4 has no owners, so there the simulator numbers
-	// the acquire frames, and gives a reply the key, and the owner or token, of the request with its ID.
+	// N is the opaque owner value on the wire; 0 is valid. Wire 0.4 has no owners, so the simulator numbers the acquire
+	// frames instead. It then fills in each reply's key and owner or token from the request with the same ID.
 	N uint64
 }
 
 // A Kind is the type of an event.
 type Kind uint8
 
-// The kinds of events, each with the fields that it sets besides Kind, Step and At. "The frame" stands for Frame,
-// Offset, and whichever of ID, Op, Key, LeaderCheck, Owner, Token, Wait, Lease and Word apply. Challenges, digests and
-// keep-alives are frames too. Of the bytes that a client sends, events have only those that are no valid frame, and so
-// no event of a correct handshake has the digest (rule redact). A new kind must be added to its group in kind.go.
+// Event kinds. Each comment lists the fields that the event sets in addition to Kind, Step and At. "Frame fields"
+// means Frame, Offset, and whichever of ID, Op, Key, LeaderCheck, Owner, Token, Wait, Lease and Word apply. Challenges,
+// digests and keep-alives also count as frames.
+//
+// Events include a client's raw bytes only if they do not form a valid frame, so a correct handshake never exposes the
+// digest (rule redact).
+//
+// When adding a kind, also add it to the appropriate group in kind.go.
 const (
 	Nothing Kind = iota // nothing
 
-	// Events of callers also set Client, Incarnation and Op.
+	// Caller events. All of these also set Client, Incarnation and Op.
 
-	// A caller calls Acquire: Key, Wait, Lease, Deadline, Recovery. The times are not yet rounded (rule seconds).
+	// A caller calls Acquire. Sets Key, Wait, Lease, Deadline and Recovery. The durations have not yet been rounded
+	// (rule seconds).
 	AcquireCalled // acquire-called
-	// A caller calls Release: Key, Token.
+	// A caller calls Release. Sets Key and Token.
 	ReleaseCalled // release-called
 	// A caller cancels Op.
 	CancelCalled // cancel-called
@@ -60,64 +65,65 @@ const (
 	CloseCalled // close-called
 	// Close is called again.
 	CloseRepeated // close-repeated
-	// Op returns: Outcome, Cause, Token, Lease, Deadline, Tries.
+	// The call identified by Op returns. Sets Outcome, Cause, Token, Lease, Deadline and Tries.
 	OutcomeReached // outcome-reached
 
-	// Events of clients also set Client and Incarnation.
+	// Client events. All of these also set Client and Incarnation.
 
-	// The client dials: Conn, Node, Word. Node is None if the address is not configured.
+	// The client dials. Sets Conn, Node and Word. Node is None if the address is not configured.
 	DialStarted // dial-started
-	// The following WriteStarted contains a frame, or its end: Conn, the frame. If a short write has cut the frame off,
-	// its rest gets no further events.
+	// The client writes a frame, or the end of one, as part of the WriteStarted event that follows. If a short write
+	// truncates the frame, writing the remainder does not repeat this event. Sets Conn and the frame fields.
 	FrameWritten // frame-written
-	// The client starts a write: Conn, Size. If the write ends inside a frame, Word has that frame so far.
+	// The client starts a write. Sets Conn and Size. If the write ends mid-frame, Word holds the partial frame.
 	WriteStarted // write-started
-	// The client closes a connection: Conn, Reason.
+	// The client closes a connection. Sets Conn and Reason.
 	ConnClosed // conn-closed
-	// A dial succeeds: Conn.
+	// A dial succeeds. Sets Conn.
 	ConnOpened // conn-opened
-	// The transport accepted at least one byte of a frame: Conn, the frame.
+	// The transport accepted at least one byte of a frame. Sets Conn and the frame fields.
 	FrameSent // frame-sent
-	// The transport accepted no byte of a frame: Conn, the frame.
+	// The transport did not accept any bytes of a frame. Sets Conn and the frame fields.
 	FrameUnsent // frame-unsent
-	// A write returns: Conn, Size, Failed.
+	// A write returns. Sets Conn, Size and Failed.
 	WriteEnded // write-ended
-	// A read returns: Conn, Offset, Data, Partial.
+	// A read returns. Sets Conn, Offset, Data and Partial.
 	BytesReceived // bytes-received
-	// A complete reply is delivered, and no earlier frame was fatal to the connection: Conn, the frame.
+	// A complete reply is delivered on a connection that has not seen a fatal frame. Sets Conn and the frame fields.
 	ReplyRead // reply-read
-	// A real process takes what has arrived out of its socket, while one of its threads is preempted in a send: Conn.
+	// A client process reads from its socket while one of its threads is preempted during a send. Sets Conn.
 	ReadWhilePreempted // read-while-preempted
-	// A connection is gone, or its dial failed: Conn, Failed.
+	// A connection ends or a dial fails. Sets Conn and Failed.
 	ConnEnded // conn-ended
 	// The client's timer fires.
 	TimerFired // timer-fired
-	// The client has handled an input: Timer.
+	// The client finishes handling an input. Sets Timer.
 	StepEnded // step-ended
 
-	// Events of the server also set Node. "The connection" stands for Client, Incarnation and Conn.
+	// Server events. All of these also set Node. "Connection fields" means Client, Incarnation and Conn.
 
-	// A node reads a request: the connection, the frame, Unfinished.
+	// A node reads a request. Sets Unfinished and the connection and frame fields.
 	RequestRead // request-read
-	// A node reads a malformed frame: the connection, Offset.
+	// A node reads a malformed frame. Sets Offset and the connection fields.
 	MalformedRead // malformed-read
-	// A node writes: the connection, Data, Offset.
+	// A node writes bytes. Sets Data, Offset and the connection fields.
 	BytesWritten // bytes-written
-	// A node forges a reply: the connection, the frame. The reply that it replaces gets such an event too.
+	// A node forges a reply. The event is emitted for both the forgery and the reply it replaces. Sets the connection
+	// and frame fields.
 	ReplyForged // reply-forged
-	// An acquire starts to wait for a lock: Op, Key, Owner.
+	// An acquire starts waiting for a lock. Sets Op, Key and Owner.
 	AcquireQueued // acquire-queued
-	// A grant is committed: Op, Key, Owner, Token, Lease.
+	// A grant is committed. Sets Op, Key, Owner, Token and Lease.
 	LockGranted // lock-granted
-	// A repeated acquire gets the grant that its owner already has (assumption a-owner): Op, Key, Owner, Token.
+	// A repeated acquire receives its owner's existing grant (assumption a-owner). Sets Op, Key, Owner and Token.
 	AcquireRegranted // acquire-regranted
-	// A grant is released or expires: Key, Token, Released.
+	// A grant is released or expires. Sets Key, Token and Released.
 	LockFreed // lock-freed
-	// An acquire is denied for good: Op, Key, Owner, Frame (wire.OpTimedOut or wire.OpBusy).
+	// An acquire is permanently denied. Sets Op, Key, Owner and Frame (wire.OpTimedOut or wire.OpBusy).
 	AcquireDenied // acquire-denied
-	// A release matches no grant: Key, Token. A leader check has no such event.
+	// A release, other than a leader check, matches no grant. Sets Key and Token.
 	GrantNotFound // grant-not-found
-	// Node becomes the leader. If it is None, there is no leader.
+	// The leader changes. Node is the new leader, or None if there is no leader.
 	LeaderChanged // leader-changed
 	// A node learns that it is no longer the leader.
 	NodeSteppedDown // node-stepped-down
@@ -126,63 +132,66 @@ const (
 	// A crashed node restarts.
 	NodeRestarted // node-restarted
 
-	// A client crashes and restarts without its state: Client, the old Incarnation.
+	// A client crashes and restarts, losing its state. Sets Client and the old Incarnation.
 	ClientCrashed // client-crashed
-	// A client that cannot be closed exits, because its callers are done: Client, Incarnation. This is no fault.
+	// A client that does not support Close exits normally after its callers finish. Sets Client and Incarnation.
 	ClientStopped // client-stopped
-	// A process is suspended: Client or Node, Pause.
+	// A process is suspended. Sets Pause and either Client or Node.
 	ProcessPaused // process-paused
-	// The pause ends: Client or Node.
+	// A suspended process resumes. Sets Client or Node.
 	ProcessResumed // process-resumed
-	// A clock jumps: Client or Node, Jump.
+	// A clock jumps. Sets Jump and either Client or Node.
 	ClockJumped // clock-jumped
-	// A fault without a kind of event of its own occurs: Fault, the node, client or connection if it affects just
-	// one, and perhaps Pause or Jump. With fault.Switch, Word is printable, and names the place in the client's code.
+	// A fault that has no dedicated event kind is injected. Sets Fault and, where relevant, Pause or Jump. If the fault
+	// affects a single node, client or connection, the event identifies it. For fault.Switch, Word is a printable
+	// description of the preemption point in the client's code.
 	FaultInjected // fault-injected
-	// The last bytes sent in one direction will never arrive: the connection, Size, ToNode.
+	// The most recent bytes sent in one direction are lost. Sets Size, ToNode and the connection fields.
 	BytesLost // bytes-lost
-	// A burst of faults begins.
+	// A fault burst begins.
 	FaultsBegan // faults-began
-	// The burst ends.
+	// A fault burst ends.
 	FaultsEnded // faults-ended
 	// The simulation is quiescent.
 	RunEnded // run-ended
 
-	// The remaining kinds only serve reports; see [Kind.ForReports].
+	// The remaining kinds are used only in reports; see [Kind.ForReports].
 
-	// A client decides to release a grant that no caller received: Client, Key, Token.
+	// A client decides to release a grant that no caller received. Sets Client, Key and Token.
 	GrantOrphaned // grant-orphaned
-	// The preceding BytesWritten contains a frame: Node, the connection, the frame. Data has its bytes if it is
-	// well-formed and a fault has made up or altered the write, unless it is a keep-alive.
+	// A node writes a frame as part of the preceding BytesWritten event. Sets Node and the connection and frame fields.
+	// If a fault forged or altered the write, Data holds the frame's bytes, except for keep-alives and malformed
+	// frames.
 	ReplyWritten // reply-written
-	// The preceding fault holds back the traffic in one direction: Client, Node, ToNode.
+	// The preceding fault starts blocking traffic in one direction. Sets Client, Node and ToNode.
 	PartitionBegan // partition-began
-	// The traffic flows again: Client, Node, ToNode.
+	// A partition ends and traffic flows again. Sets Client, Node and ToNode.
 	PartitionEnded // partition-ended
-	// Bytes reach a node: Node, the connection, Offset, Size.
+	// Bytes reach a node. Sets Node, Offset, Size and the connection fields.
 	BytesArrived // bytes-arrived
-	// A client has printed a line in this step, before its effects: Client, Incarnation, Data. See [LogLine].
+	// A client prints a line; see [LogLine]. The event precedes the client's actions in the same step. Sets Client,
+	// Incarnation and Data.
 	ClientLogged // client-logged
-	// The run has stopped with bytes in flight in one direction: the connection, Size, ToNode.
+	// The run stops with bytes still in flight in one direction. Sets Size, ToNode and the connection fields.
 	BytesInFlight // bytes-in-flight
 )
 
 // NumKinds is the length of an array indexed by Kind.
 const NumKinds = int(BytesInFlight) + 1
 
-// OfFrame reports whether events of kind k describe one frame of the bytes that a client writes or reads.
+// OfFrame reports whether events of kind k describe a single frame written or read by a client.
 func (k Kind) OfFrame() bool {
 	return k == FrameWritten || k == FrameSent || k == FrameUnsent || k == ReplyRead
 }
 
-// An Event is one occurrence in a simulation. The emitter reuses the event and its slices, so an observer must copy
-// what it wants to keep.
+// An Event records one thing that happened in a simulation. The emitter reuses the event and its slices, so observers
+// must copy anything they retain.
 type Event struct {
-	Step int64 // number of the simulation step, from 1; 0 during setup
+	Step int64 // simulation step, starting at 1; 0 during setup
 	At   Time
 	Kind Kind
 
-	Local Time // what the clock of Client shows, in the events of callers and clients, and at its exit or clock jump
+	Local Time // time on Client's clock; set for caller and client events, client exits and client clock jumps
 
 	Incarnation uint8 // how many times Client has restarted
 	Client      int16 // index, or None
@@ -190,24 +199,25 @@ type Event struct {
 	Key         int16 // index, or None
 	Conn        ConnID
 
-	Op       OpID  // 0 in a release frame means that the client releases an orphan
-	Deadline Time  // time until the caller's own deadline, or for which a grant is said to be valid; 0 means none
-	Recovery uint8 // attempts left to get a free lock after the faults, including this one; 0 in other calls
+	Op       OpID  // the call; 0 in a release frame means the client is releasing an orphan
+	Deadline Time  // time until the caller's deadline, or a grant's reported validity period; 0 means none
+	Recovery uint8 // for recovery-phase acquires, the attempts remaining, including this one; otherwise 0
 	Outcome  Outcome
 	Cause    Cause
 	Tries    uint8 // how many times the release was sent, at least in part
 
-	Unfinished  bool // the request was executed although its frame was cut off
+	Unfinished  bool // the request was executed even though its frame was truncated
 	Released    bool // the lock was freed by a release rather than by lease expiry
-	LeaderCheck bool // the event is about the leader check or a reply that names it; Key is then None
-	WrongDigest bool // the frame is a digest, but not that of the challenge and the secret; Frame is then wire.OpNone
+	LeaderCheck bool // the frame is a leader check or a reply to one; Key is None
+	WrongDigest bool // the frame is a digest that does not match the challenge and secret; Frame is wire.OpNone
 
-	// HalfClose says that the client has only shut down its sending side, which counts as a close. It is not hashed.
+	// HalfClose is true if the client shut down only its sending side, which counts as a close. Hash ignores it.
 	HalfClose bool
-	// Buffered says of ReplyRead that the client has slack. The frame has then only arrived in its socket, and the
-	// trace does not show when the client takes it from there. It is not hashed.
+	// Buffered is set on ReplyRead events for clients with nonzero slack. It means that the frame reached the client's
+	// socket, but the trace does not show when the client read it. Hash ignores it.
 	Buffered bool
-	// Assumed says of FrameSent that the connection has ended without a result of the write. It is not hashed.
+	// Assumed is set on a FrameSent event if the connection ended before the write reported a result, so the frame must
+	// be assumed sent. Hash ignores it.
 	Assumed bool
 
 	Frame  wire.Op // type of the frame; wire.OpNone if it is malformed
@@ -216,11 +226,11 @@ type Event struct {
 	Token  uint64 // fencing token
 	Wait   uint32 // milliseconds
 	Lease  uint32 // milliseconds
-	Word   []byte // an address, a nonce, the code in E, an unknown key, or the bytes from an invalid frame on
+	Word   []byte // an address, nonce, error code or unknown key, or the raw bytes starting at an invalid frame
 	Offset uint64 // position in the sender's byte stream
 
-	Data    []byte // raw bytes from a node, or a line of a log
-	Partial bool   // the received bytes end inside a frame; set only while tracing
+	Data    []byte // raw bytes from a node, or a log line
+	Partial bool   // the received bytes end mid-frame; set only while tracing
 	Size    int    // number of bytes, or the length of the frame
 	Failed  bool   // the write returned an error, the dial was refused, or the connection was reset
 	ToNode  bool   // the bytes were sent by the client
@@ -229,7 +239,7 @@ type Event struct {
 	Pause   Time // length of the pause
 	Jump    Time // how far the clock jumps; negative means backwards
 
-	// Fault is the fault that the event reports, or fault.None. Besides FaultInjected, the events of callers, crashes,
-	// pauses and clock jumps can have one.
+	// Fault is the fault that caused the event, or fault.None. It is set for FaultInjected and may also be set for
+	// caller events, crashes, pauses and clock jumps.
 	Fault fault.Fault
 }

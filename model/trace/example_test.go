@@ -16,5 +16,5 @@ func Example() {
 	}
 	// Output:
 	// 0.000000 caller 2 of client 1 calls acquire: lock a, wait 500 ms, lease 4000 ms
-	// 0.003000 the acquire of caller 2 of client 1 ends: busy
+	// 0.003000 the acquire by caller 2 of client 1 ends: busy
 }

@@ -7,47 +7,49 @@ import (
 	"ticketing/model/rule"
 )
 
-// A Failure is the violation of a property in one run. Terminal output, reports and pages are all rendered from it.
+// A Failure describes a property violation in one run. It is the source for terminal output, reports and HTML pages.
 //
-// A violated invariant sets Event, Related and Notes. Failures that no event shows, such as a panic, have only Notes.
+// Invariant violations set Event, Related and Notes. Failures with no associated event, such as panics, are described
+// by Notes alone.
 type Failure struct {
 	Property string `json:"property"` // ID of the violated property
 	At       Time   `json:"at_ns"`    // simulated time at which the failure was detected
 	Step     int64  `json:"step"`     // step in which the failure was detected
 
-	// Rules contains every invariant that the failure violates, of which Property is the most specific. It is empty
+	// Rules contains every invariant that the failure violates; Property is the most specific one. Rules is empty
 	// unless the invariant checker reported the failure against a client.
 	Rules rule.Set `json:"-"`
 	// AfterServerFault is true if the server had already broken an assumption when the failure was detected.
 	AfterServerFault bool `json:"-"`
 
-	// Event is the event that violates the invariant. If the client failed to react, it is the event that required the
-	// reaction, and may be older than Step.
+	// Event is the event that violates the invariant. If the client failed to react, Event is the event it should have
+	// reacted to, which may be from an earlier step.
 	Event Event `json:"-"`
-	// Omission says that the client failed to react to Event. The first note says what it had to do.
+	// Omission is true if the client failed to react to Event. The first note describes the required reaction.
 	Omission bool `json:"-"`
-	// Related is the kind of the earlier event that Event contradicts. If the violation is that something never
-	// happened, it is the kind of the event that required it.
+	// Related is the kind of the earlier event that Event contradicts. If a required action never happened, Related is
+	// the kind of the event that triggered the requirement.
 	Related Kind `json:"-"`
-	// RelatedStep is the step of that event, or 0 if only its kind is known.
+	// RelatedStep is the related event's step, or 0 if only its kind is known.
 	RelatedStep int64 `json:"-"`
-	// Call is an open call of the same client that the notes name and that neither event belongs to, or 0.
+	// Call identifies another pending call on the same client that the notes mention. It is 0 if the notes mention only
+	// calls belonging to Event or the related event.
 	Call OpID `json:"-"`
-	// Request is the write of a further request that the notes name, or nil.
+	// Request is the write event for another request mentioned in the notes, or nil.
 	Request *Event `json:"-"`
-	// Differing has the events at which a run and its repetition first differ, in that order, if the notes report such
-	// a difference. A run that has ended by then has none.
+	// Differing is set if the notes report that a rerun diverged from the original run. It holds the first differing
+	// event from each, original first. A run that had already ended contributes no event.
 	Differing []Event `json:"-"`
 
-	// Notes explain the failure to people, one line each.
+	// Notes holds human-readable explanations, one line each.
 	Notes []string `json:"notes,omitempty"`
-	// Site tells apart failures of one property that have no event, for example the name of a function that panicked.
-	// It contains nothing that varies with the seed.
+	// Site distinguishes failures of the same property when there is no Event. For example, it may name the function
+	// that panicked. It must not vary with the seed.
 	Site string `json:"site,omitempty"`
 
-	// Clients has the client that is at fault, or is empty if that is not known.
+	// Clients identifies the client at fault. It is empty if the client is unknown.
 	Clients []int16 `json:"-"`
-	// QuotesLog says that the notes have the end of that client's log.
+	// QuotesLog is true if the notes include the tail of the failing client's log.
 	QuotesLog bool `json:"-"`
 }
 
@@ -60,7 +62,7 @@ func (f *Failure) Evidence() []string {
 	return append(lines, f.Notes...)
 }
 
-// Clone returns a copy of e that stays valid after the simulator has reused its buffers.
+// Clone returns a copy of e that remains valid after the simulator reuses its buffers.
 func (e *Event) Clone() Event {
 	clone := *e
 	clone.Word = bytes.Clone(e.Word)

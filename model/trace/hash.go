@@ -5,10 +5,11 @@ import (
 	"math/bits"
 )
 
-// Hash mixes the event into before, the hash of the preceding events. Equal runs have equal hashes on every platform.
+// Hash combines e with before, the hash of the preceding events, and returns the new hash. Identical runs produce the
+// same hash on every platform.
 //
-// It runs for almost every event, so it packs the fields into words and multiplies them in independent pairs, which the
-// processor can overlap. The constants are arbitrary odd numbers.
+// Hash is called for almost every event. For speed, it packs the fields into words and multiplies them in independent
+// pairs that the CPU can pipeline. The constants are arbitrary odd numbers.
 func (e *Event) Hash(before uint64) uint64 {
 	flags := uint64(0)
 	for i, on := range [...]bool{e.Released, e.Failed, e.Unfinished, e.ToNode} {
@@ -46,7 +47,7 @@ func hashBytes(sum uint64, data []byte) uint64 {
 	return fold(sum, 0x9e3779b97f4a7c15^last)
 }
 
-// fold is one round of a multiply-and-fold hash on 64-bit words: it keeps both halves of the product.
+// fold returns the XOR of the high and low halves of the 128-bit product a*b.
 func fold(a, b uint64) uint64 {
 	hi, lo := bits.Mul64(a, b)
 	return hi ^ lo

@@ -7,11 +7,16 @@ import (
 // IDSeparator separates the parts of a [Failure.ID].
 const IDSeparator = ":"
 
-// ID names the way in which f violates its property. It contains nothing that varies with the seed or with the wording
-// of the notes. Its parts go from the general to the specific:
+// ID returns a stable identifier for the way f violates its property. It does not depend on the seed or on the wording
+// of the notes, and its parts run from general to specific.
 //
-//	no-resend:frame-written.acquire:frame-sent   an invariant, the kind of Event with its frame or outcome, and Related
-//	hang:endless-loop                            another property, and Site if there is one
+// For an invariant, the parts are the rule, the kind of f.Event with its frame or outcome, and f.Related:
+//
+//	no-resend:frame-written.acquire:frame-sent
+//
+// For any other property, they are the property and f.Site, if set:
+//
+//	hang:endless-loop
 func (f *Failure) ID() string { return JoinID(f.Property, f.Symptom()) }
 
 // Symptom returns the parts of [Failure.ID] that follow the property. It may be empty.
@@ -22,12 +27,12 @@ func (f *Failure) Symptom() string {
 	return JoinID(f.Event.class(), f.Related.String())
 }
 
-// Repeats reports whether f has the same ID as an earlier failure, and violates no further invariant.
+// Repeats reports whether f has the same ID as an earlier failure and violates no additional invariants.
 func (f *Failure) Repeats(earlier *Failure) bool {
 	if f.Property != earlier.Property || f.Related != earlier.Related || f.Rules&^earlier.Rules != 0 {
 		return false
 	}
-	// An omission is reported in every step for as long as it lasts, so avoid building the IDs where possible.
+	// A client's failure to react is reported again on every step, so avoid the cost of building IDs where possible.
 	a, b := &f.Event, &earlier.Event
 	identical := f.Site == earlier.Site && a.Kind == b.Kind && a.Frame == b.Frame && a.Outcome == b.Outcome
 	return identical || f.Symptom() == earlier.Symptom()
@@ -47,7 +52,7 @@ func (e *Event) class() string {
 	return e.Kind.String()
 }
 
-// Slug joins the runs of ASCII letters and digits in text with hyphens, in lower case.
+// Slug lowercases text and joins its runs of ASCII letters and digits with hyphens.
 func Slug(text string) string {
 	other := func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') }
 	return strings.Join(strings.FieldsFunc(strings.ToLower(text), other), "-")

@@ -1,8 +1,8 @@
 package trace
 
-// The order of the kinds has no meaning. These methods tell which group a kind belongs to.
+// The methods in this file classify event kinds. Use them instead of relying on the order of the Kind constants.
 
-// OfCaller reports whether k is what a caller does or gets: a call, a cancel or an outcome.
+// OfCaller reports whether k is a caller event: a call, a cancellation or an outcome.
 func (k Kind) OfCaller() bool {
 	switch k {
 	case AcquireCalled, ReleaseCalled, CancelCalled, CloseCalled, CloseRepeated, OutcomeReached:
@@ -11,8 +11,8 @@ func (k Kind) OfCaller() bool {
 	return false
 }
 
-// OfClient reports whether k is an input or an action of a client, including the events of its callers. A fault that
-// strikes a client is neither.
+// OfClient reports whether k is a client input, a client action or a caller event. Faults injected into a client do not
+// count.
 func (k Kind) OfClient() bool {
 	switch k {
 	case DialStarted, FrameWritten, WriteStarted, ConnClosed, ConnOpened, FrameSent, FrameUnsent, WriteEnded,
@@ -22,7 +22,7 @@ func (k Kind) OfClient() bool {
 	return k.OfCaller()
 }
 
-// OfServer reports whether k is what a node reads, writes or commits, or a change of its role.
+// OfServer reports whether k is a server event: a node's read, write, commit or role change.
 func (k Kind) OfServer() bool {
 	switch k {
 	case RequestRead, MalformedRead, BytesWritten, ReplyForged, AcquireQueued, LockGranted, AcquireRegranted, LockFreed,
@@ -32,8 +32,8 @@ func (k Kind) OfServer() bool {
 	return false
 }
 
-// ForReports reports whether k only serves reports. Such events are emitted only while tracing, and are neither checked
-// nor hashed.
+// ForReports reports whether k is used only in reports. These events are emitted only while tracing and are neither
+// checked nor hashed.
 func (k Kind) ForReports() bool {
 	switch k {
 	case GrantOrphaned, ReplyWritten, PartitionBegan, PartitionEnded, BytesArrived, ClientLogged, BytesInFlight:

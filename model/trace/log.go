@@ -2,16 +2,16 @@ package trace
 
 import "fmt"
 
-// A LogLine is one line of a client's log, as in an event of the kind ClientLogged. The core shares its process with
-// the simulator and the checks, so what any of them prints is a line whose Client is None.
+// A LogLine is one line of client log output, corresponding to a ClientLogged event. The core runs in the same process
+// as the simulator and the checkers, so their output cannot be attributed to a client and has Client set to None.
 type LogLine struct {
 	Step   int64  `json:"step"`
 	At     Time   `json:"at_ns"`
 	Client int16  `json:"client"`
-	Text   string `json:"text"` // without the newline; a client's is printable
+	Text   string `json:"text"` // no trailing newline; always printable if logged by a client
 }
 
-// String returns the line as a sentence that names the client, if it has one.
+// String returns the text prefixed with the client that logged it, if known.
 func (l LogLine) String() string {
 	if l.Client == None {
 		return "printed: " + l.Text
@@ -19,7 +19,7 @@ func (l LogLine) String() string {
 	return fmt.Sprintf("client %d logs: %s", l.Client, l.Text)
 }
 
-// Event returns the line as an event of the kind ClientLogged.
+// Event converts the line to a ClientLogged event.
 func (l LogLine) Event() *Event {
 	return &Event{
 		Step: l.Step, At: l.At, Kind: ClientLogged, Client: l.Client, Data: []byte(l.Text),

@@ -10,9 +10,9 @@ import (
 	"ticketing/model/fault"
 )
 
-// IsDetail reports whether a summary of the trace can omit the event. Details are timers, step boundaries, raw reads
-// and writes, the frames of a successful handshake, keep-alives, quiet faults, and the FrameSent of a leader check.
-// A write that ends inside a frame is no detail, and neither is a frame that a fault has made unusual.
+// IsDetail reports whether e is routine enough to omit from a trace summary. Details include timers, step boundaries,
+// raw reads and writes, successful handshake frames, keep-alives, quiet faults, and a leader check's FrameSent event.
+// Writes that end mid-frame and frames altered by a fault are never details.
 func (e *Event) IsDetail() bool {
 	switch e.Kind {
 	case WriteStarted:
@@ -24,7 +24,7 @@ func (e *Event) IsDetail() bool {
 	case TimerFired, StepEnded, BytesReceived, BytesWritten, BytesArrived, BytesInFlight,
 		ReplyForged, FaultsBegan, RunEnded:
 		return true
-	case ClientLogged: // What a client logs must not shift the numbers of the events.
+	case ClientLogged: // Adding log output to a client must not renumber the other events.
 		return true
 	case FaultInjected:
 		return e.Fault.Row().Quiet
@@ -39,8 +39,8 @@ func (e *Event) IsDetail() bool {
 		e.Frame == wire.OpKeepAlive
 }
 
-// String describes the event in one sentence. The wording is meant for people and may change. If the event
-// reports a fault, the sentence ends with its name.
+// String describes the event in one human-readable sentence, whose wording may change. If the event reports a fault,
+// the fault's name follows in parentheses.
 func (e *Event) String() string {
 	if e.Fault != fault.None {
 		return e.sentence() + " (" + e.Fault.String() + ")"
@@ -85,7 +85,7 @@ func (e *Event) Brief(clients int) string {
 	return brief.String()
 }
 
-// ofClient returns the suffix that attributes something to a client, or "" if client is None.
+// ofClient returns the suffix " of client N", or "" if client is None.
 func ofClient(client int16) string {
 	if client == None {
 		return ""
@@ -118,7 +118,7 @@ func (e *Event) callSentence() string {
 	return ""
 }
 
-// contextText returns a suffix for a call whose context is done before it begins.
+// contextText returns a suffix noting that the call's context was already done, or "" if it was not.
 func (e *Event) contextText() string {
 	if e.Fault != fault.DoneContext {
 		return ""
@@ -168,13 +168,13 @@ func (e *Event) clientSentence() string {
 		if e.Failed {
 			verb = "fails"
 		}
-		return fmt.Sprintf("the write of %s on %s %s after %s", client, conn, verb, sizeText(e.Size))
+		return fmt.Sprintf("%s's write on %s %s after %s", client, conn, verb, sizeText(e.Size))
 	case ReadWhilePreempted:
-		return client + " reads from " + conn + " while a thread of it is still preempted"
+		return client + " reads from " + conn + " while one of its threads is still preempted"
 	case BytesReceived:
 		what := sizeText(len(e.Data))
 		if e.Partial {
-			what += ", up to the middle of a frame,"
+			what += ", ending mid-frame,"
 		}
 		return client + " receives " + what + " on " + conn
 	case ReplyRead:
@@ -188,19 +188,19 @@ func (e *Event) clientSentence() string {
 		}
 		return conn + ofClient(e.Client) + " has ended"
 	case TimerFired:
-		return "the timer of " + client + " fires"
+		return client + "'s timer fires"
 	case StepEnded:
 		if e.Timer == Never {
 			return client + " needs no timer"
 		}
 		return client + " sets its timer to " + Seconds(e.Timer) + " s on its clock"
 	default: // GrantOrphaned
-		return fmt.Sprintf("%s decides to release token %s of lock %s by itself",
+		return fmt.Sprintf("%s decides to release token %s of lock %s on its own",
 			client, NumberText(e.Token), KeyText(e.Key))
 	}
 }
 
-// nodeAction returns the sentence for an event of a node, without its subject.
+// nodeAction describes a server event, omitting the leading "node N".
 func (e *Event) nodeAction() string {
 	conn := e.connText() + ofClient(e.Client)
 	key := KeyText(e.Key)
@@ -212,7 +212,7 @@ func (e *Event) nodeAction() string {
 		return fmt.Sprintf("receives %d bytes on %s", e.Size, conn)
 	case RequestRead:
 		if e.Unfinished {
-			return "executes " + e.frameText() + " on " + conn + ", although the frame was cut off"
+			return "executes " + e.frameText() + " on " + conn + ", even though the frame was truncated"
 		}
 		return "reads " + e.frameText() + " on " + conn
 	case MalformedRead:
@@ -236,9 +236,9 @@ func (e *Event) nodeAction() string {
 		if e.Released {
 			return "frees lock " + key + ": token " + token + " was released"
 		}
-		return "frees lock " + key + ": the lease of token " + token + " has expired"
+		return "frees lock " + key + ": the lease for token " + token + " expired"
 	case AcquireDenied:
-		why := "its wait has timed out"
+		why := "its wait timed out"
 		if e.Frame == wire.OpBusy {
 			why = "the server is busy"
 		}
@@ -262,9 +262,9 @@ func (e *Event) partitionSentence() string {
 		from, to = to, from
 	}
 	if e.Kind == PartitionEnded {
-		return "the partition ends: what " + from + " sends reaches " + to + " again"
+		return "the partition ends: traffic from " + from + " reaches " + to + " again"
 	}
-	return "a partition holds back what " + from + " sends to " + to
+	return "a partition blocks traffic from " + from + " to " + to
 }
 
 func (e *Event) faultSentence() string {
@@ -283,7 +283,7 @@ func (e *Event) faultSentence() string {
 	case ProcessResumed:
 		return process + " resumes"
 	case ClockJumped:
-		return "the clock of " + process + " jumps by " + Span(e.Jump)
+		return process + "'s clock jumps by " + Span(e.Jump)
 	case FaultInjected:
 		where := ""
 		if e.Conn != 0 {
@@ -302,14 +302,14 @@ func (e *Event) faultSentence() string {
 	case BytesLost:
 		direction := "to"
 		if e.ToNode {
-			direction = "from"
+			direction = "by"
 		}
-		return fmt.Sprintf("%s loses the last %s %s %s, and all that follow",
+		return fmt.Sprintf("%s loses the last %s sent %s %s, and all later data",
 			e.connText(), sizeText(e.Size), direction, process)
 	case FaultsBegan:
-		return "a burst begins, in which faults may occur"
+		return "a fault burst begins"
 	case FaultsEnded:
-		return "the burst ends: network and server are healthy again"
+		return "the fault burst ends: the network and server are healthy again"
 	default: // RunEnded
 		return "the cluster is quiescent"
 	}
@@ -341,30 +341,30 @@ func KeyText(key int16) string {
 	return string(rune('a' + key))
 }
 
-// forText returns a suffix that names the caller of a request.
+// forText returns a suffix identifying the caller that a request was written for.
 func (e *Event) forText() string {
 	switch {
 	case e.Frame != wire.OpAcquire && e.Frame != wire.OpRelease || e.LeaderCheck:
 		return ""
 	case e.Op == 0 && (e.Frame == wire.OpAcquire || e.Key == None):
 		return ", which matches no open call"
-	case e.Op == 0: // a client may release an orphan by itself
+	case e.Op == 0: // a client may release an orphan on its own
 		return ", for no caller"
 	}
 	caller, _ := CallerOf(e.Op)
 	return fmt.Sprintf(", for caller %d", caller)
 }
 
-// Label summarizes the frame of the event, such as "granted a, token 7". It shortens a long address, code or key.
+// Label summarizes the event's frame, such as "granted a, token 7". Long addresses, error codes and keys are shortened.
 func (e *Event) Label() string { return e.messageText(Shorten(escape(e.Word)), ", token ", false) }
 
 // BriefLabel is like Label, but writes a token as "#7".
 func (e *Event) BriefLabel() string { return e.messageText(Shorten(escape(e.Word)), " #", false) }
 
-// messageText prints the frame of the event with short numbers, and with word for its Word. Only the full form has the
-// owner, the wait and the lease.
+// messageText formats the event's frame, abbreviating long numbers and using word in place of e.Word. It includes the
+// owner, wait and lease only if full is true.
 func (e *Event) messageText(word, tokenPrefix string, full bool) string {
-	const placeholder = "%" // Describe would escape the word once more.
+	const placeholder = "%" // replaced with word below, so that Describe does not escape it a second time
 	m := wire.Message{
 		Op:    e.Frame,
 		Wait:  uint16(e.Wait / 1000),
@@ -381,12 +381,12 @@ func (e *Event) messageText(word, tokenPrefix string, full bool) string {
 		return "a malformed frame"
 	case e.Frame == wire.OpChallenge && word != "":
 		return "challenge, nonce " + word
-	case e.Frame == wire.OpError: // The rule redact is for a client's logs. The simulator's codes are no secret.
+	case e.Frame == wire.OpError: // Simulated error codes are not secret; rule redact covers only client logs.
 		return "error " + word
 	case e.LeaderCheck:
 		m.Key = []byte(wire.LeaderCheckKey)
 		m.Token = wire.LeaderCheckToken
-	case e.Key == None && word != "": // Without the prefix, it could be taken for the short name of a lock.
+	case e.Key == None && word != "": // The prefix keeps the key from being mistaken for a lock's short name.
 		m.Key = []byte("unknown key " + placeholder)
 	}
 
@@ -405,7 +405,7 @@ func (e *Event) messageText(word, tokenPrefix string, full bool) string {
 // NumberText formats a token, owner or connection ID, eliding the middle if it has more than 10 digits.
 func NumberText(n uint64) string { return shorten(strconv.FormatUint(n, 10), 10, 3, 6) }
 
-// frameText quotes the frame of the event with all its fields, or says that it is malformed.
+// frameText returns the event's frame in quotes with all its fields, or a description if the frame is malformed.
 func (e *Event) frameText() string {
 	switch {
 	case e.Frame == wire.OpNone && len(e.Word) > 0:
@@ -438,19 +438,20 @@ func shorten(name string, limit, first, last int) string {
 	return strings.ToValidUTF8(name[:first]+"…"+name[len(name)-last:], "")
 }
 
-// quotedMax is the most bytes that Quote shows. A parser rejects a frame within that many, so they have its flaw.
+// quotedMax is the maximum number of bytes that Quote shows. Parsers reject an invalid frame within this many bytes, so
+// the output always includes the offending byte.
 const quotedMax = 256
 
-// Quote returns raw bytes in double quotes, with the escapes of a Go string for the space and for every byte that is
-// not printable ASCII. A byte that occurs 12 times in a row or more is written once, as in "x{×190}". Bytes after the
-// first 256 are only counted.
+// Quote returns data in double quotes, using Go escape sequences for spaces and for bytes that are not printable ASCII.
+// A run of 12 or more identical bytes is abbreviated, as in "x{×190}". Data longer than 256 bytes is truncated and
+// followed by its total length.
 func Quote(data []byte) string { return `"` + escape(data) + `"` }
 
 // escape is Quote without the quotes.
 func escape(data []byte) string {
 	var b strings.Builder
 	for rest := data[:min(len(data), quotedMax)]; len(rest) > 0; {
-		if rest[0] == ' ' { // A line may be wrapped at a space, and a page shows several as one.
+		if rest[0] == ' ' { // Literal spaces could be lost to line wrapping or collapsed in HTML.
 			b.WriteString(`\x20`)
 		} else {
 			quoted := strconv.Quote(string(rest[:1]))
@@ -469,7 +470,7 @@ func escape(data []byte) string {
 		rest = rest[run:]
 	}
 	if len(data) > quotedMax {
-		fmt.Fprintf(&b, "…(%d in all)", len(data))
+		fmt.Fprintf(&b, "…(%d bytes total)", len(data))
 	}
 	return b.String()
 }

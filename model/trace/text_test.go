@@ -13,7 +13,7 @@ func TestQuote(t *testing.T) {
 	for data, want := range map[string]string{
 		"a b\"\\\r\x00\x1b\xffé":                  `"a\x20b\"\\\r\x00\x1b\xff\xc3\xa9"`,
 		"L" + strings.Repeat("x", 190) + "\xc3\n": `"Lx{×190}\xc3\n"`,
-		strings.Repeat("x", 1000):                 `"x{×256}…(1000 in all)"`,
+		strings.Repeat("x", 1000):                 `"x{×256}…(1000 bytes total)"`,
 	} {
 		require.Equal(t, want, Quote([]byte(data)))
 	}

@@ -25,7 +25,7 @@ func Seconds(t Time) string {
 	return fmt.Sprintf("%d.%06d", t/Second, t%Second/Microsecond)
 }
 
-// Span formats a span in milliseconds with up to three decimals, such as "1.5 ms".
+// Span formats a duration in milliseconds with up to three decimal places, such as "1.5 ms".
 func Span(t Time) string {
 	if t < 0 {
 		return "-" + Span(-t)

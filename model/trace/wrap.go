@@ -5,15 +5,15 @@ import (
 	"unicode/utf8"
 )
 
-// Columns is the width of prose in a terminal.
+// Columns is the width at which terminal output is wrapped.
 const Columns = 110
 
-// NoBreak is a space at which [Wrap] does not break. Wrap turns it into an ordinary one.
+// NoBreak is a non-breaking space. [Wrap] replaces it with an ordinary space after wrapping.
 const NoBreak = "\u00a0"
 
-// Wrap breaks a line between words so that it fits into [Columns], and ends it with a newline. It indents the further
-// lines by indent spaces, and never breaks before that column. A word that is too long stays whole. Do not wrap a
-// command: it could no longer be copied.
+// Wrap word-wraps line to [Columns] and appends a newline. Continuation lines are indented by indent spaces, and no
+// line is broken before that column. Long words are never split. Do not wrap shell commands, because users need to copy
+// and paste them.
 func Wrap(line string, indent int) string {
 	var b strings.Builder
 	column := 0

@@ -1,9 +1,9 @@
-// Package wire03 is the codec of wire 0.3 for the code that judges a client: the simulated server, the cluster and the
-// checkers. It is written from client/PROTOCOL.md, and shares only the types of package wire with the client's codec.
-// If both sides used one codec, they would agree on its mistakes.
+// Package wire03 encodes and parses wire 0.3 frames for the simulated server, the cluster and the checkers.
 //
-// It is meant to be compared with the protocol by eye, so it prefers repetition to tables. Fuzz tests compare it with
-// package wire.
+// It is an independent implementation of client/PROTOCOL.md that shares only types with the client's codec, package
+// wire. If both sides used the same codec, its bugs would go unnoticed. Fuzz tests compare the two implementations.
+//
+// The code favors repetition over tables so that it is easy to review against the protocol.
 package wire03
 
 import (
@@ -29,10 +29,10 @@ const (
 // DigestSize is the length of a digest in bytes.
 const DigestSize = 43
 
-// ChallengeName is the name that our server usually puts into its challenges.
+// ChallengeName is the default name in our server's challenges.
 const ChallengeName = "sha256"
 
-// The reasons of an error that clients treat specially.
+// Error reasons that clients handle specially.
 const (
 	CodeNoLeader   = "no_leader"
 	CodeNotActive  = "not_active"
@@ -45,14 +45,14 @@ const (
 	LeaderCheckToken uint64 = math.MaxUint64
 )
 
-// IsLeaderCheck reports whether m is the leader check or a reply that names it. A grant is never such a reply.
+// IsLeaderCheck reports whether m is a leader check or a reply to one. A grant never counts as such a reply.
 func IsLeaderCheck(m *wire.Message) bool {
 	return m.Token == LeaderCheckToken && string(m.Key) == LeaderCheckKey && m.Op != wire.OpGranted
 }
 
-// Digest returns the answer to a challenge: the unpadded base64url of SHA-256(secret ‖ nonce).
+// Digest returns the response to a challenge: the unpadded base64url encoding of SHA-256(secret ‖ nonce).
 func Digest(secret string, nonce []byte) (digest [DigestSize]byte) {
-	text := make([]byte, 0, 2048) // The secrets of a simulation then need no allocation.
+	text := make([]byte, 0, 2048) // large enough to avoid a heap allocation for any simulated secret
 	text = append(text, secret...)
 	text = append(text, nonce...)
 	sum := sha256.Sum256(text)
@@ -62,8 +62,8 @@ func Digest(secret string, nonce []byte) (digest [DigestSize]byte) {
 
 var be = binary.BigEndian
 
-// Append appends the frame of m to dst and returns the extended buffer. It does not validate m, so that a server can
-// send invalid frames on purpose. For an Op that wire 0.3 lacks, it appends m.Text as a line.
+// Append appends the encoding of m to dst and returns the extended buffer. It does not validate m, so a server can
+// deliberately send invalid frames. If wire 0.3 does not define m.Op, Append writes m.Text followed by a line feed.
 func Append(dst []byte, m *wire.Message) []byte {
 	tail := m.Key
 	switch m.Op {
@@ -115,7 +115,8 @@ func ParseChallenge(buf []byte, m *wire.Message) (int, error) {
 	return n, nil
 }
 
-// ParseDigest is the [wire.Parser] for the first frame from a client. It accepts any line; compare that with [Digest].
+// ParseDigest is the [wire.Parser] for the first frame from a client. It accepts any line, so the caller must compare
+// m.Text with the result of [Digest].
 func ParseDigest(buf []byte, m *wire.Message) (int, error) {
 	*m = wire.Message{}
 	line, n, err := split(buf, 0)
@@ -126,7 +127,7 @@ func ParseDigest(buf []byte, m *wire.Message) (int, error) {
 	return n, nil
 }
 
-// ParseRequest is the [wire.Parser] for all later frames from a client.
+// ParseRequest is the [wire.Parser] for client frames after the handshake.
 func ParseRequest(buf []byte, m *wire.Message) (int, error) {
 	*m = wire.Message{}
 	if len(buf) == 0 {
@@ -144,7 +145,7 @@ func ParseRequest(buf []byte, m *wire.Message) (int, error) {
 	return 0, wire.ErrOp
 }
 
-// ParseReply is the [wire.Parser] for all later frames from a server.
+// ParseReply is the [wire.Parser] for server frames after the challenge.
 func ParseReply(buf []byte, m *wire.Message) (int, error) {
 	*m = wire.Message{}
 	if len(buf) == 0 {
@@ -174,8 +175,8 @@ func ParseReply(buf []byte, m *wire.Message) (int, error) {
 	return 0, wire.ErrOp
 }
 
-// parse decodes a frame whose op byte stands for op, and is followed by a header of headerSize bytes. It leaves m alone
-// unless the frame is complete and valid.
+// parse decodes a frame of type op, with a header of headerSize bytes after the op byte. It modifies m only if the
+// frame is complete and valid.
 func parse(buf []byte, m *wire.Message, op wire.Op, headerSize int) (int, error) {
 	tail, n, err := split(buf, 1+headerSize)
 	if n == 0 {
@@ -210,8 +211,8 @@ func parse(buf []byte, m *wire.Message, op wire.Op, headerSize int) (int, error)
 	return n, nil
 }
 
-// split returns the tail of the frame at the start of buf, and the length of that frame, or 0 if it has no end yet. The
-// tail begins at start: a line feed before that belongs to the header.
+// split returns the tail and total length of the first frame in buf. The length is 0 if the frame is incomplete. The
+// tail begins at offset start; any earlier line feed is header data and does not end the frame.
 func split(buf []byte, start int) (tail []byte, n int, err error) {
 	buf = buf[:min(len(buf), MaxFrame)]
 	if len(buf) <= start {
@@ -226,7 +227,8 @@ func split(buf []byte, start int) (tail []byte, n int, err error) {
 	return nil, 0, nil
 }
 
-// validKey reports whether the tail of a frame, which cannot contain a line feed, is a key.
+// validKey reports whether a frame's tail is a valid key. It need not check for line feeds, which a tail cannot
+// contain.
 func validKey(tail []byte) bool {
 	if len(tail) == 0 || len(tail) > MaxKey {
 		return false

@@ -7,8 +7,8 @@ import (
 	"ticketing/client/wire"
 )
 
-// Append appends the bytes of m to dst and returns the extended buffer. It ignores the fields that this wire lacks, and
-// encodes an unknown error as the invalid code 0. A keep-alive has no bytes.
+// Append appends the encoding of m to dst and returns the extended buffer. It ignores fields that wire 0.4 does not use
+// and encodes unknown errors as the invalid code 0. It appends nothing for a keep-alive.
 func Append(dst []byte, m *wire.Message) []byte {
 	switch m.Op {
 	case wire.OpNone, wire.OpKeepAlive:

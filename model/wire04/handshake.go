@@ -10,7 +10,7 @@ import (
 	"ticketing/client/wire"
 )
 
-// The sizes of the parts of a handshake, in bytes.
+// Handshake sizes, in bytes.
 const (
 	NonceSize     = 16
 	ChallengeSize = len(greeting) + 2 + NonceSize
@@ -18,26 +18,26 @@ const (
 )
 
 const (
-	version  = "\x00\x03" // wire 0.4 calls itself version 3
+	version  = "\x00\x03" // wire 0.4 identifies itself as version 3
 	greeting = "TCKCLI3\x00" + version
 
 	refused  = 0
 	accepted = 1
 )
 
-// A Fingerprint names a cluster. Its nodes and clients are configured with the same one.
+// A Fingerprint identifies a cluster. All of a cluster's nodes and clients are configured with the same fingerprint.
 type Fingerprint [32]byte
 
-// DefaultFingerprint returns the fingerprint of our clusters unless another is configured: 32 bytes of 7.
+// DefaultFingerprint returns the fingerprint our clusters use by default: the byte 7 repeated 32 times.
 func DefaultFingerprint() Fingerprint {
 	return Fingerprint(bytes.Repeat([]byte{7}, len(Fingerprint{})))
 }
 
-// UnmarshalText parses 64 hexadecimal digits. They must not all be 0, because the zero value stands for none.
+// UnmarshalText parses 64 hexadecimal digits. It rejects all zeros because the zero Fingerprint means unset.
 func (f *Fingerprint) UnmarshalText(text []byte) error {
 	b, err := hex.AppendDecode(nil, text)
 	if err != nil || len(b) != len(f) || Fingerprint(b) == (Fingerprint{}) {
-		return errors.New("a fingerprint is 64 hexadecimal digits, not all 0")
+		return errors.New("a fingerprint must be 64 hexadecimal digits, not all 0")
 	}
 	*f = Fingerprint(b)
 	return nil
@@ -51,8 +51,8 @@ func mode(slot uint8) byte {
 	return 1
 }
 
-// Digest returns the answer to the challenge of the node in the given slot. A single node has a fixed fingerprint, so
-// cluster is ignored for NoSlot. The digest must not appear in logs (rule redact).
+// Digest returns the response to a challenge from the node in the given slot. If slot is NoSlot, cluster is ignored
+// because a single-node service has a fixed fingerprint. The digest must not appear in logs (rule redact).
 func Digest(secret string, cluster Fingerprint, slot uint8, nonce []byte) [DigestSize]byte {
 	if slot == NoSlot {
 		cluster = sha256.Sum256([]byte("ticketing/single/v3"))
@@ -66,8 +66,8 @@ func Digest(secret string, cluster Fingerprint, slot uint8, nonce []byte) [Diges
 	return [DigestSize]byte(h.Sum(nil))
 }
 
-// ParseChallenge is the [wire.Parser] for the first message from a server. A client must also compare its Slot with
-// that of the node that it dialed.
+// ParseChallenge is the [wire.Parser] for the first message from a server. A client must also check that m.Slot matches
+// the node it dialed.
 func ParseChallenge(buf []byte, m *wire.Message) (int, error) {
 	*m = wire.Message{}
 	if len(buf) < ChallengeSize {
@@ -82,7 +82,8 @@ func ParseChallenge(buf []byte, m *wire.Message) (int, error) {
 	return ChallengeSize, nil
 }
 
-// ParseDigest is the [wire.Parser] for the first message from a client. Compare its Text with [Digest].
+// ParseDigest is the [wire.Parser] for the first message from a client. The caller must compare m.Text with the result
+// of [Digest].
 func ParseDigest(buf []byte, m *wire.Message) (int, error) {
 	*m = wire.Message{}
 	if len(buf) < DigestSize {

@@ -6,21 +6,21 @@ import (
 	"ticketing/client/wire"
 )
 
-// An Error says why a frame is invalid. It contains no bytes of the frame, so it is safe to log (rule redact).
+// An Error describes why a frame is invalid. It never includes frame contents, so it is safe to log (rule redact).
 type Error string
 
-// The errors of the parsers and of CheckReply.
+// Errors returned by the parsers and CheckReply.
 const (
 	ErrChallenge Error = "bad_hello"  // a challenge has the wrong name, version, mode or slot
 	ErrOp        Error = "bad_op"     // the op byte is not defined for this direction
-	ErrLength    Error = "bad_length" // the op has no body of this length
+	ErrLength    Error = "bad_length" // the body length is invalid for this op
 	ErrID        Error = "bad_id"     // the request ID is 0
 	ErrKey       Error = CodeBadKey   // the key fails wire.CheckKey
-	ErrLease     Error = CodeBadLease // the lease is not 1 to 250 s
+	ErrLease     Error = CodeBadLease // the lease is not between 1 and 250 seconds
 	ErrToken     Error = CodeBadToken // the token is 0
-	ErrCode      Error = "bad_code"   // an E has an unknown code
+	ErrCode      Error = "bad_code"   // an error frame has an unknown code
 	ErrSlot      Error = "bad_slot"   // the cluster has no such slot
-	ErrKind      Error = "wrong_kind" // the reply or its code cannot answer this type of request
+	ErrKind      Error = "wrong_kind" // the reply or its error code is invalid for this request type
 )
 
 // Error returns a message such as "wire 0.4: invalid frame: bad_key".
@@ -32,8 +32,8 @@ func ParseRequest(buf []byte, m *wire.Message) (int, error) { return parse(buf, 
 // ParseReply is the [wire.Parser] for a server's frames after the handshake. See also [CheckReply].
 func ParseReply(buf []byte, m *wire.Message) (int, error) { return parse(buf, m, replyOp) }
 
-// Rejection returns the ID and the code of the E that answers the request at the start of buf, for which ParseRequest
-// returned err. ok is false if the wire has no code for err.
+// Rejection returns the request ID and error code with which to reject the invalid request at the start of buf. err is
+// the error from ParseRequest. ok is false if wire 0.4 has no code for err.
 func Rejection(buf []byte, err error) (id uint64, code string, ok bool) {
 	switch reason, _ := err.(Error); reason {
 	case ErrKey, ErrLease, ErrToken:
@@ -137,8 +137,9 @@ func validate(m *wire.Message) error {
 
 func validSlot(slot uint8, nodes int) bool { return slot == NoSlot || nodes > 1 && int(slot) < nodes }
 
-// CheckReply checks what ParseReply cannot know: that m is possible among so many nodes, and that it can answer a
-// request of the given type. request is ignored for a notice. The result is nil, ErrSlot or ErrKind.
+// CheckReply performs the checks that need more context than ParseReply has. It returns ErrSlot if m's slot is invalid
+// for the given number of nodes, and ErrKind if m is not a valid reply to the given request type. request is ignored
+// for leader notices.
 func CheckReply(m *wire.Message, request wire.Op, nodes int) error {
 	switch {
 	case layouts[m.Op].slot && !validSlot(m.Slot, nodes):

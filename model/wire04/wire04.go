@@ -1,18 +1,18 @@
-// Package wire04 is the codec of Ticketing's wire protocol 0.4 (see README.md), which our server speaks so that
-// current clients can be tested. It uses the messages of package wire, and has the same contract: no I/O, no state,
-// [Append] does not validate, and the parsers are strict.
+// Package wire04 encodes and parses Ticketing's wire protocol 0.4 (see README.md). Our server supports this version so
+// that the vendor's current clients can be tested. The package uses the message types from package wire and follows the
+// same conventions: it is stateless and does no I/O, [Append] does not validate, and the parsers are strict.
 //
-// A connection starts with three messages of fixed size: the server's challenge, the client's digest, and the server's
-// verdict. Every later frame is an op byte, the length of the body as a big-endian uint16, and the body.
+// A connection starts with three fixed-size messages: the server's challenge, the client's digest, and the server's
+// verdict. Each subsequent frame consists of an op byte, the body length as a big-endian uint16, and the body.
 //
-// A [wire.Message] is used differently than on wire 0.3:
+// The fields of [wire.Message] are used differently than on wire 0.3:
 //
-//   - Requests and replies have an ID, and no Owner. A reply has no Key, and only a grant has a Token.
+//   - Requests and replies have an ID instead of an Owner. Replies have no Key, and no Token unless they are grants.
 //   - A Wait of 0 is a try-lock.
-//   - A challenge, M and L name a node by its Slot.
-//   - The Text of an E is one of seven codes.
+//   - Challenges, redirects (M) and leader notices (L) identify a node by its Slot.
+//   - The Text of an error (E) is one of seven codes.
 //
-// Key sets are not supported. Their requests are parsed only as far as a server needs to refuse them.
+// Key sets are not supported. Key set requests are parsed just enough for a server to reject them.
 package wire04
 
 import (
@@ -24,18 +24,18 @@ import (
 // Sizes and inclusive bounds.
 const (
 	HeaderSize = 3                 // bytes before the body of a frame
-	maxFrame   = HeaderSize + 2081 // bytes in the longest frame, the release of a key set
+	maxFrame   = HeaderSize + 2081 // bytes in the longest frame, a key set release
 	maxLease   = 250               // seconds in a lease
-	minSecret  = 16                // bytes in a secret that is not empty
+	minSecret  = 16                // bytes in a non-empty secret
 )
 
-// NoSlot names no node. It is the only valid slot if there is a single node.
+// NoSlot is the slot value meaning "no node". It is the only valid slot in a single-node service.
 const NoSlot = 255
 
-// maxNodes is the size of the largest cluster.
+// maxNodes is the maximum cluster size.
 const maxNodes = 5
 
-// Slot returns the slot of the node with the given index among so many nodes.
+// Slot returns the slot for a node index in a cluster with the given number of nodes.
 func Slot(node, nodes int) uint8 {
 	if nodes == 1 {
 		return NoSlot
@@ -43,7 +43,7 @@ func Slot(node, nodes int) uint8 {
 	return uint8(node)
 }
 
-// CheckCluster returns an error unless there are 1, 3 or 5 nodes, and the secret is empty or has at least 16 bytes.
+// CheckCluster checks that the cluster has 1, 3 or 5 nodes and that the secret is empty or at least 16 bytes long.
 func CheckCluster(nodes int, secret string) error {
 	switch {
 	case nodes != 1 && nodes != 3 && nodes != maxNodes:
@@ -54,25 +54,25 @@ func CheckCluster(nodes int, secret string) error {
 	return nil
 }
 
-// The codes of an E, beside wire.CodeNotActive and wire.CodeNoLeader. All mean that the request was not executed.
+// Error codes, in addition to wire.CodeNotActive and wire.CodeNoLeader. Every code means the request was not executed.
 const (
 	CodeBadKey        = "bad_key"        // the key is invalid
 	CodeBadLease      = "bad_lease"      // the lease is out of range
-	CodeBadKeySet     = "bad_key_set"    // the key set is invalid; our server refuses all with it
-	CodeGroupMismatch = "group_mismatch" // a release names other keys than were granted together
-	CodeBadToken      = "bad_token"      // the token of a release is invalid
+	CodeBadKeySet     = "bad_key_set"    // the key set is invalid; our server returns this for every key set
+	CodeGroupMismatch = "group_mismatch" // the keys in a release differ from the keys granted together
+	CodeBadToken      = "bad_token"      // the release's token is invalid
 )
 
-// codes lists the codes in the order of their numbers, which start at 1.
+// codes lists the error codes in numeric order, starting with code 1.
 var codes = []string{
 	CodeBadKey, CodeBadLease, wire.CodeNotActive, wire.CodeNoLeader, CodeBadKeySet, CodeGroupMismatch, CodeBadToken,
 }
 
-// layout describes a frame after the handshake. The body has its fields in the order in which they are declared.
+// layout describes which fields a post-handshake frame contains. They are encoded in the order declared here.
 type layout struct {
 	letter                       byte
 	id, times, token, slot, code bool
-	tail                         int // the most bytes that may follow those fields
+	tail                         int // maximum number of bytes after the fixed fields
 }
 
 var layouts = [...]layout{
