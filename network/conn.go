@@ -10,7 +10,7 @@ type conn struct {
 	host       [2]Host
 	phase      [2]phase
 	dialResult dialResult
-	reset      bool    `state:"unused: the core does not tell a reset from the end of the stream"`
+	reset      bool    `state:"unused: the core does not distinguish a reset from the end of the stream"`
 	pipe       [2]pipe // pipe[s] carries what side s writes
 	write      write
 }
@@ -19,13 +19,13 @@ type conn struct {
 type phase uint8
 
 const (
-	gone    phase = iota // never existed, got its EventClosed, or crashed
-	dialing              // the dialer awaits the result; the dial has not yet reached the acceptor
-	open                 // got its EventOpened or EventAccepted
-	closing              // closed, with its EventClosed still to come
+	gone    phase = iota // never existed, received EventClosed, or crashed
+	dialing              // the dialer is awaiting the result, or the dial has not yet reached the acceptor
+	open                 // received EventOpened or EventAccepted
+	closing              // closed, but has not yet received EventClosed
 )
 
-// dialResult is the response to a dial while it travels back to the dialer.
+// dialResult is a dial response on its way back to the dialer.
 type dialResult uint8
 
 const (
@@ -34,7 +34,7 @@ const (
 	resultRefused
 )
 
-// write is the state of the dialer's write until its EventWrote.
+// write tracks the dialer's current write until EventWrote is delivered.
 type write struct {
 	pending bool
 	failed  bool
@@ -42,9 +42,9 @@ type write struct {
 	n       int    // bytes accepted
 	held    []byte // bytes not yet accepted
 
-	reserved bool `state:"unused: Reserve"` // Reserve has drawn the faults of the write, which may not have started yet
-	promised int  `state:"unused: Reserve"` // the sum of its results
-	short    bool `state:"unused: Reserve"` // it promised less than was asked for
+	reserved bool `state:"unused: Reserve"` // Reserve already drew this write's faults; it may not have started yet
+	promised int  `state:"unused: Reserve"` // total bytes reserved
+	short    bool `state:"unused: Reserve"` // Reserve returned fewer bytes than requested
 }
 
 func (k *conn) free() bool { return k.phase == [2]phase{} }
@@ -54,15 +54,16 @@ func (k *conn) canReceive(s Side) bool {
 	return k.phase[s] == open || k.phase[s] == closing && !(s == Dialer && k.opensLate())
 }
 
-// opensLate reports whether the dialer has closed but will still get an EventOpened.
+// opensLate reports whether the dialer has closed but will still receive EventOpened.
 func (k *conn) opensLate() bool { return k.phase[Dialer] == closing && k.dialResult == resultOpened }
 
-// exists reports whether the host of s knows the connection. An acceptor does not before its EventAccepted.
+// exists reports whether the host on side s knows about the connection. An acceptor first learns of it through
+// EventAccepted.
 func (k *conn) exists(s Side) bool {
 	return k.phase[s] == open || k.phase[s] == closing || s == Dialer && k.phase[s] == dialing
 }
 
-// losesAll reports whether all that s sends from now on is lost.
+// losesAll reports whether everything s sends from now on will be lost.
 func (k *conn) losesAll(s Side) bool {
 	p := &k.pipe[s]
 	return p.blackHole || p.eof || k.phase[s.other()] == gone

@@ -48,8 +48,8 @@ func (n *Net) newEvent(kind EventKind, c Conn, s Side) *Event {
 	return &n.event
 }
 
-// HostOf returns the host that gets the event of a queue slot. For an arriving dial it returns NoHost, because the
-// network completes the handshake even if the process is paused.
+// HostOf returns the host that will receive the event in the given queue slot. It returns NoHost for an incoming dial,
+// because the TCP handshake completes even if the listening process is paused.
 func (n *Net) HostOf(slot int) Host {
 	c, i := n.connOf(slot)
 	k := &n.conns[c]
@@ -64,7 +64,7 @@ func (n *Net) HostOf(slot int) Host {
 	return k.host[Acceptor]
 }
 
-// deliver passes the next bytes from s, or its EOF, to the peer.
+// deliver delivers the next bytes or the EOF sent by side s to its peer.
 func (n *Net) deliver(q *clock.Queue, src choice.Source, c Conn, s Side) *Event {
 	k := &n.conns[c]
 	p := &k.pipe[s]
@@ -98,7 +98,7 @@ func (n *Net) deliver(q *clock.Queue, src choice.Source, c Conn, s Side) *Event 
 	return e
 }
 
-// drawReadSize draws how many of the bytes in flight arrive in one read.
+// drawReadSize randomly chooses how many in-flight bytes the next read returns.
 func (n *Net) drawReadSize(now clock.Time, src choice.Source, p *pipe) int {
 	chunks := p.chunks
 	size := chunks[0].size
@@ -134,7 +134,8 @@ func (n *Net) countReceived(k *conn, s Side) {
 	}
 }
 
-// deliverEOF passes the EOF from s to the peer. A dialer with a pending write gets its EventWrote first.
+// deliverEOF delivers the EOF from s to its peer. If the peer is a dialer with a pending write, it receives EventWrote
+// first.
 func (n *Net) deliverEOF(q *clock.Queue, c Conn, s Side) *Event {
 	k := &n.conns[c]
 	if s == Dialer || !k.write.pending {

@@ -33,14 +33,14 @@ const (
 	EventClosed                    // the connection has ended for this side; see Failed
 )
 
-// An Event notifies one side of a connection.
+// An Event is a notification delivered to one side of a connection.
 type Event struct {
 	Kind   EventKind
 	Side   Side
 	Failed bool // the write ended with an error, the dial was refused, or the connection was reset
-	Last   bool // the peer has closed, and Data has the last bytes before its EOF
+	Last   bool // the peer has closed, and Data holds the last bytes before EOF
 	Conn   Conn
-	N      int    // bytes that the write accepted
-	Offset uint64 // bytes received before Data
-	Data   []byte // bytes received; valid until the next call to a method of the Net
+	N      int    // number of bytes the transport accepted from the write
+	Offset uint64 // number of bytes received before Data
+	Data   []byte // received bytes; valid until the next method call on the Net
 }

@@ -6,8 +6,8 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// Dial starts connecting one host to another. It reports false if all connections are in use. The dialer later gets
-// EventOpened or EventClosed, or no response at all, in which case it must call Close.
+// Dial starts connecting one host to another. It returns false if all connections are in use. The dialer later receives
+// EventOpened or EventClosed. The dial may also go unanswered, in which case the dialer must call Close.
 func (n *Net) Dial(q *clock.Queue, src choice.Source, from, to Host) (Conn, bool) {
 	return n.dial(q, src, from, to, false)
 }
@@ -83,7 +83,7 @@ func (n *Net) completeDial(q *clock.Queue, c Conn) *Event {
 	return n.newEvent(EventOpened, c, Dialer)
 }
 
-// openedLate handles the EventOpened of a dialer that has closed.
+// openedLate delivers EventOpened to a dialer that has already called Close.
 func (n *Net) openedLate(q *clock.Queue, src choice.Source, c Conn) *Event {
 	n.conns[c].dialResult = resultNone
 	n.armBytes(q, c, Acceptor)
@@ -92,9 +92,9 @@ func (n *Net) openedLate(q *clock.Queue, src choice.Source, c Conn) *Event {
 	return n.newEvent(EventOpened, c, Dialer)
 }
 
-// Close closes side s of c. That side gets the EventWrote of any pending write and then EventClosed. Unless a fault
-// intervenes, the peer receives the bytes already accepted and then EventClosed. Close does nothing if s is already
-// closed or has not yet accepted the connection.
+// Close closes side s of c. The closing side receives EventWrote for any pending write, followed by EventClosed. Unless
+// a fault intervenes, the peer receives the bytes already accepted, followed by EventClosed. Close does nothing if s is
+// already closed or has not yet accepted the connection.
 func (n *Net) Close(q *clock.Queue, src choice.Source, c Conn, s Side) {
 	k := &n.conns[c]
 	if !k.exists(s) || k.phase[s] == closing {
@@ -102,7 +102,7 @@ func (n *Net) Close(q *clock.Queue, src choice.Source, c Conn, s Side) {
 	}
 	n.current = c
 
-	// Abort a dial in progress, unless it is to succeed late.
+	// Abort any dial in progress, unless fault.LateOpen makes it succeed after the close.
 	late := s == Dialer && k.phase[s] == dialing && n.fault(src, fault.LateOpen, 1) > 0
 	if !late || k.dialResult != resultOpened {
 		n.cancelDial(q, c, s)
@@ -126,7 +126,7 @@ func (n *Net) Close(q *clock.Queue, src choice.Source, c Conn, s Side) {
 		n.armBytes(q, c, s)
 	}
 
-	// Schedule the next event of the closing side.
+	// Schedule the closing side's next event.
 	switch {
 	case s == Acceptor:
 		n.armLocal(q, c, slotAcceptor)
@@ -141,14 +141,14 @@ func (n *Net) Close(q *clock.Queue, src choice.Source, c Conn, s Side) {
 	}
 }
 
-// linger may inject fault.Linger, which stalls an event of a closing dialer.
+// linger may inject fault.Linger, which delays a closing dialer's next event.
 func (n *Net) linger(q *clock.Queue, src choice.Source, c Conn, slot int) {
 	if n.fault(src, fault.Linger, 1) > 0 {
 		n.arm(q, c, slot, n.stalledWindow(q.Now()))
 	}
 }
 
-// cancelDial aborts the dial if s is a dialer that still awaits the result.
+// cancelDial aborts the dial if s is a dialer still waiting for the result.
 func (n *Net) cancelDial(q *clock.Queue, c Conn, s Side) {
 	k := &n.conns[c]
 	if s == Acceptor || k.phase[Dialer] != dialing {
@@ -156,7 +156,7 @@ func (n *Net) cancelDial(q *clock.Queue, c Conn, s Side) {
 	}
 	k.dialResult = resultNone
 	q.Clear(n.slot(c, slotDialer))
-	n.lose(c, Acceptor) // a dialer without an EventOpened gets no bytes
+	n.lose(c, Acceptor) // a dialer that never opens must not receive bytes
 	k.pipe[Acceptor].blackHole = true
 	if k.phase[Acceptor] == dialing {
 		k.phase[Acceptor] = gone
@@ -196,8 +196,8 @@ func (n *Net) end(q *clock.Queue, c Conn, s Side) {
 	}
 }
 
-// endSilently ends the stream from s without telling the peer. A dialer then waits forever. An acceptor times out after
-// KeepAlive; otherwise the connection could never be reused.
+// endSilently ends the stream from s without notifying the peer. If the peer is the dialer, it waits forever. If it is
+// the acceptor, it times out after KeepAlive so that the connection can eventually be reused.
 func (n *Net) endSilently(q *clock.Queue, c Conn, s Side) {
 	p := &n.conns[c].pipe[s]
 	p.blackHole = true
@@ -236,7 +236,7 @@ func (n *Net) remove(q *clock.Queue, c Conn, s Side) {
 	}
 }
 
-// Cut resets c, if it is in use. A draw decides whether bytes in flight are lost in both directions or only in one.
+// Cut resets c if it is in use. A random draw decides whether in-flight bytes are lost in one direction or both.
 func (n *Net) Cut(q *clock.Queue, src choice.Source, c Conn) {
 	if !n.conns[c].free() {
 		n.probes.Hit(probeCut)
@@ -244,7 +244,7 @@ func (n *Net) Cut(q *clock.Queue, src choice.Source, c Conn) {
 	}
 }
 
-// The variants of a reset differ in whose bytes in flight survive.
+// Reset variants, which determine whose in-flight bytes are still delivered.
 const (
 	resetKeepsNone     = 1
 	resetKeepsDialer   = 2 + int(Dialer)
@@ -277,8 +277,9 @@ func (n *Net) reset(q *clock.Queue, c Conn, variant int) {
 	n.endWrite(q, c)
 }
 
-// Crash stops h listening and drops all its connections without any event for h. Peers receive the bytes in flight and
-// then EventClosed, unless faults suppress either. Dials that have not yet reached h stay in flight.
+// Crash simulates a crash of host h, which stops listening and loses all its connections without receiving any events.
+// Peers receive any in-flight bytes and then EventClosed, though faults may suppress either. Dials that have not yet
+// reached h stay in flight.
 func (n *Net) Crash(q *clock.Queue, src choice.Source, h Host) {
 	n.SetListening(h, false)
 	for i := range n.conns {

@@ -58,7 +58,8 @@ func (n *Net) Reset(o Options, base int) {
 // Slots returns the number of queue slots that n uses.
 func (n *Net) Slots() int { return n.opts.Conns * slotsPerConn }
 
-// SetProbes makes n count its coverage probes in c. Nil turns counting off. Reset and CopyFrom keep the setting.
+// SetProbes makes n record coverage probe hits in c. A nil c disables counting. Reset and CopyFrom preserve this
+// setting.
 func (n *Net) SetProbes(c *probe.Counts) { n.probes = c }
 
 // SetListening sets whether h accepts dials.
@@ -90,13 +91,13 @@ func (n *Net) Partitioned(from, to Host) bool { return n.partitions[from]>>to&1 
 
 // buffer returns the limit on the bytes in flight in one direction.
 func (n *Net) buffer() int {
-	if n.healed { // with a buffer smaller than its replies, an acceptor would reset its connections forever
+	if n.healed { // if its replies did not fit in the buffer, an acceptor would keep resetting connections
 		return max(n.opts.Buffer, 1<<20)
 	}
 	return n.opts.Buffer
 }
 
-// Resume enables the faults again after Heal.
+// Resume re-enables faults after Heal.
 func (n *Net) Resume() { n.healed = false }
 
 // Heal disables all faults until Resume or Reset. It ends partitions and stalls, resumes blocked writes and enlarges
@@ -129,7 +130,8 @@ func (n *Net) Heal(q *clock.Queue) {
 	}
 }
 
-// CopyFrom makes n a deep copy of src, reusing n's memory. It keeps its probes and has no losses.
+// CopyFrom makes n a deep copy of src, reusing n's memory. It keeps n's probe counters and discards n's unreported
+// losses.
 func (n *Net) CopyFrom(src *Net) {
 	n.losses = n.losses[:0]
 	n.opts = src.opts
@@ -143,8 +145,8 @@ func (n *Net) CopyFrom(src *Net) {
 	}
 }
 
-// AppendState appends the canonical encoding of n, with times relative to now. Nets that were Reset with the same
-// arguments behave identically if their encodings and those of their queues are equal.
+// AppendState appends the canonical encoding of n, with times relative to now. Two Nets that were Reset with the same
+// arguments behave identically if both their own encodings and their queues' encodings match.
 func (n *Net) AppendState(now clock.Time, dst []byte) []byte {
 	e := state.Encoder{Dst: dst}
 	e.Bool(n.healed)
@@ -163,7 +165,7 @@ func (n *Net) normalWindow(now clock.Time) window {
 	return window{earliest: now + n.opts.DelayMin, latest: now + n.opts.DelayMax}
 }
 
-// stalledWindow returns the arrival window of something that is sent now and stalls.
+// stalledWindow is like normalWindow, but for a stalled delivery.
 func (n *Net) stalledWindow(now clock.Time) window {
 	return window{earliest: now + n.opts.StallMin, latest: now + n.opts.StallMax}
 }
@@ -216,12 +218,12 @@ func (n *Net) armRemote(q *clock.Queue, c Conn, s Side, slot int, at window) {
 	n.arm(q, c, slot, at)
 }
 
-// armLocal schedules an event that a side gets from its own host.
+// armLocal schedules a local event, such as a write completion, that does not cross the network.
 func (n *Net) armLocal(q *clock.Queue, c Conn, slot int) {
 	q.Set(n.slot(c, slot), q.Now(), q.Now()+n.opts.WroteMax)
 }
 
-// arm schedules one of the slots of c.
+// arm schedules the given slot of connection c.
 func (n *Net) arm(q *clock.Queue, c Conn, slot int, at window) {
 	q.Set(n.slot(c, slot), at.earliest, at.latest)
 }

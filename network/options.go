@@ -16,11 +16,11 @@ type Options struct {
 	// Buffer limits the bytes in flight in each direction. A dialer that exceeds it blocks; an acceptor that exceeds it
 	// has its connection reset. The default is 65536.
 	Buffer int
-	// Chunks limits the separately timed writes in flight in each direction. Further writes are coalesced with the last
-	// one. The default is 8.
+	// Chunks limits how many in-flight writes in each direction have their own arrival time. Additional writes are
+	// coalesced with the last one. The default is 8.
 	Chunks int
-	// Cuts limits the offsets at which a read can be split or a write can stop. They are evenly spaced and include the
-	// first and the last. By default every offset is possible.
+	// Cuts limits the number of offsets at which a fault can split a read or stop a write. The offsets are evenly
+	// spaced and include the first and last. By default, every offset is possible.
 	Cuts int
 
 	DelayMin  clock.Time // minimum one-way latency; default 0
@@ -28,7 +28,7 @@ type Options struct {
 	WroteMax  clock.Time // maximum delay from Write or Close to its local event; default 1 ms
 	StallMin  clock.Time // minimum duration of a stall; default 200 ms
 	StallMax  clock.Time // maximum duration of a stall; default 10 s, to outlast client timeouts
-	KeepAlive clock.Time // an acceptor detects a vanished dialer after 1 to 2 times this; default 30 s
+	KeepAlive clock.Time // an acceptor detects a dead dialer within 1 to 2 times this interval; default 30 s
 }
 
 // Upper bounds on [Options].

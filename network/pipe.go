@@ -11,11 +11,11 @@ import (
 // pipe is one direction of a connection. It holds the bytes that were accepted but not yet delivered.
 type pipe struct {
 	data      bytes.Buffer // bytes in flight
-	chunks    []chunk      // divides data into runs, oldest first
+	chunks    []chunk      // chunk boundaries within data, oldest first
 	eof       bool         // an EOF follows the last byte
 	eofAt     window       // when the EOF arrives
 	blackHole bool         // everything sent from now on is dropped, including an EOF
-	delivered uint64       `state:"report"` // number of bytes so far
+	delivered uint64       `state:"report"` // total bytes delivered
 }
 
 // chunk is a run of bytes that travel together.
@@ -25,7 +25,7 @@ type chunk struct {
 	at      window
 }
 
-// window is the interval within which something in flight arrives.
+// window is the range of possible arrival times for something in flight.
 type window struct{ earliest, latest clock.Time }
 
 func (w window) encode(e *state.Encoder, now clock.Time) {
@@ -35,7 +35,7 @@ func (w window) encode(e *state.Encoder, now clock.Time) {
 func (p *pipe) size() int      { return p.data.Len() }
 func (p *pipe) hasBytes() bool { return len(p.chunks) > 0 }
 
-// push appends data as chunk c, or extends the last chunk if the pipe already has chunksMax.
+// push appends data as chunk c. If the pipe already holds chunksMax chunks, it extends the last chunk instead.
 func (p *pipe) push(data []byte, c chunk, chunksMax int) {
 	p.data.Write(data)
 	if len(p.chunks) == chunksMax {
@@ -45,7 +45,8 @@ func (p *pipe) push(data []byte, c chunk, chunksMax int) {
 	p.chunks = append(p.chunks, c)
 }
 
-// take moves the first size bytes to dst. If that splits a chunk, the remainder arrives within rest.
+// take removes the first size bytes from the pipe and appends them to dst. If this splits a chunk, rest becomes the
+// remainder's arrival window.
 func (p *pipe) take(dst []byte, size int, rest window) []byte {
 	dst = append(dst, p.data.Next(size)...)
 	p.delivered += uint64(size)
@@ -77,8 +78,8 @@ func (p *pipe) clear() {
 	p.delivered = 0
 }
 
-// endStalls makes everything in flight due by latest. It leaves the EOF of a black hole alone, because that stands for
-// the peer's keep-alive timeout.
+// endStalls reschedules everything in flight to arrive by the time latest. It does not reschedule a black-holed pipe's
+// EOF, which represents the peer's keep-alive timeout.
 func (p *pipe) endStalls(now, latest clock.Time) {
 	for i := range p.chunks {
 		c := &p.chunks[i]

@@ -11,8 +11,8 @@ import (
 // Write sends a copy of data from side s of c.
 //
 // A dialer may have one write pending at a time. The write waits for buffer space and completes with EventWrote. An
-// acceptor's write has no completion event, and resets the connection if the buffer is full. Write panics if s has not
-// opened, has had its EventClosed, or has a write pending.
+// acceptor's write has no completion event and resets the connection if the buffer is full. Write panics if s is not
+// yet open, has received EventClosed, or has a write pending.
 func (n *Net) Write(q *clock.Queue, src choice.Source, c Conn, s Side, data []byte) {
 	k := &n.conns[c]
 	n.current = c
@@ -40,12 +40,13 @@ func (n *Net) Write(q *clock.Queue, src choice.Source, c Conn, s Side, data []by
 	}
 }
 
-// Reserve serves a dialer that must know at once how much it has sent, like the caller of send(2). It returns how many
-// of size more bytes the next write on c will accept, and may be called again until it returns fewer than size.
+// Reserve reserves up to size additional bytes for the dialer's next write on c and returns the number reserved. It
+// supports dialers that need a byte count immediately, as send(2) provides. Reserve may be called repeatedly until it
+// returns less than size.
 //
-// The dialer must be open, without a pending write. Before the next event it must Write exactly the reserved bytes,
-// even if there are none. The EventWrote then says that c is writable again or, if it has Failed, that c is reset.
-// Reservations are not part of the encoded state.
+// The dialer must be open and have no pending write. Before the next event, it must call Write with exactly the number
+// of bytes reserved, even if that is zero. The resulting EventWrote signals that c is writable again or, if Failed is
+// set, that c was reset. Reservations are not part of the encoded state.
 func (n *Net) Reserve(src choice.Source, c Conn, size int) int {
 	n.current = c
 	w := &n.conns[c].write
@@ -60,7 +61,7 @@ func (n *Net) writeReserved(q *clock.Queue, src choice.Source, c Conn, data []by
 	w := &n.conns[c].write
 	w.n = len(data)
 	n.accept(q, src, c, Dialer, data)
-	if w.failed { // a socket never fails in one direction only
+	if w.failed { // a real socket never fails in just one direction
 		n.reset(q, c, resetKeepsDialer)
 		return
 	}
@@ -73,7 +74,7 @@ func (n *Net) writeDialer(q *clock.Queue, src choice.Source, c Conn, data []byte
 	w.pending = true
 	if k.phase[Dialer] == closing {
 		w.failed = true
-		q.Clear(n.slot(c, slotDialer)) // the EventClosed comes after the EventWrote
+		q.Clear(n.slot(c, slotDialer)) // EventClosed must follow EventWrote
 		n.armLocal(q, c, slotWrote)
 		return
 	}
@@ -98,7 +99,8 @@ func (n *Net) writeDialer(q *clock.Queue, src choice.Source, c Conn, data []byte
 	}
 }
 
-// drawWriteSize draws how many of size bytes a write accepts, and marks w if it then fails or halts.
+// drawWriteSize randomly chooses how many bytes of a size-byte write are accepted. If a fault makes the write fail or
+// halt at that point, it sets the corresponding flag in w.
 func (n *Net) drawWriteSize(src choice.Source, w *write, size int) int {
 	if variant := n.fault(src, fault.WriteError, n.numCuts(size+1)); variant > 0 {
 		w.failed = true
@@ -114,7 +116,7 @@ func (n *Net) drawWriteSize(src choice.Source, w *write, size int) int {
 	return size
 }
 
-// numCuts returns how many offsets in [0, total) a fault can choose from.
+// numCuts returns the number of offsets in [0, total) at which a fault may cut a read or write.
 func (n *Net) numCuts(total int) int {
 	if n.opts.Cuts > 0 {
 		return min(n.opts.Cuts, total)
@@ -130,7 +132,7 @@ func (n *Net) cutAt(variant, total int) int {
 	return (variant - 1) * (total - 1) / (n.opts.Cuts - 1)
 }
 
-// room returns the free space in the dialer's send buffer.
+// freeSpace returns the number of unused bytes in the dialer's send buffer.
 func (n *Net) room(c Conn) int {
 	k := &n.conns[c]
 	if k.losesAll(Dialer) {
@@ -139,7 +141,8 @@ func (n *Net) room(c Conn) int {
 	return max(0, n.buffer()-k.pipe[Dialer].size()) // Resume may have made the buffer smaller
 }
 
-// acceptHeld accepts as much of the pending write as fits, and schedules EventWrote once nothing is left.
+// acceptHeld moves as much of the pending write as fits into the send buffer. Once the whole write is accepted, it
+// schedules EventWrote.
 func (n *Net) acceptHeld(q *clock.Queue, src choice.Source, c Conn) {
 	w := &n.conns[c].write
 	if !w.pending || w.halted || q.Armed(n.slot(c, slotWrote)) {
