@@ -1,7 +1,7 @@
 package choice
 
-// Branch is a [Source] that replays a recorded prefix and then draws at random. Draws of the [Scenario] stream are
-// never random: they are 0 if the prefix lacks them.
+// Branch is a [Source] that replays a recorded prefix and then draws at random. Draws from the [Scenario] stream are
+// never random: they return 0 if they are missing from the prefix.
 type Branch struct {
 	prefix Replay
 	rest   Seeded

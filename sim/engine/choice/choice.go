@@ -11,7 +11,7 @@ package choice
 // in one component does not change the values that the others get from the same seed.
 type Stream uint8
 
-// The streams.
+// The available streams.
 const (
 	Scenario   Stream = iota // parameters, drawn before the simulation starts
 	Schedule                 // which event happens next, and when

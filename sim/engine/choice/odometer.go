@@ -2,7 +2,7 @@ package choice
 
 import "fmt"
 
-// maxOdometerDraws bounds the draws of one run. A run that exceeds it probably does not terminate.
+// maxOdometerDraws is the maximum number of draws in one run. A run that exceeds it is probably in an infinite loop.
 const maxOdometerDraws = 1 << 16
 
 // Odometer is a [Source] that enumerates every sequence of draws, one sequence per run:
@@ -12,8 +12,8 @@ const maxOdometerDraws = 1 << 16
 //		run(&o)
 //	}
 //
-// The order is lexicographic, starting with all zeros. The code must be deterministic: which draw it makes next may
-// depend only on the values drawn so far. Probabilities are ignored. The zero value is ready to use.
+// Sequences are generated in lexicographic order, starting with all zeros. The code under test must be deterministic:
+// its next draw may depend only on the values drawn so far. Probabilities are ignored. The zero value is ready to use.
 type Odometer struct {
 	draws   []Draw
 	next    int
@@ -43,7 +43,7 @@ func (o *Odometer) Next() bool {
 // Reset restarts the enumeration.
 func (o *Odometer) Reset() { *o = Odometer{draws: o.draws[:0]} }
 
-// Draws returns the draws of the current run so far. The slice is valid until the next call to Next.
+// Draws returns the draws made so far in the current run. The slice is valid until the next call to Next.
 func (o *Odometer) Draws() []Draw { return o.draws[:o.next] }
 
 // Choose implements [Source]. It panics if the caller is nondeterministic or makes more than 65,536 draws in a run.

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// A Draw records one call to [Source.Choose]. The zero Draw stands for a call with any label that returned 0; the text
-// format keeps no more than that of the zeros at the end of a recording.
+// A Draw records one call to [Source.Choose]. The zero Draw matches any label and yields 0. It represents a recording's
+// trailing zeros, whose labels the text format omits.
 type Draw struct {
 	Name  string // the label's name
 	N     int    // number of possible values, at least 2
@@ -21,13 +21,13 @@ func (d Draw) String() string { return fmt.Sprintf("%s %d/%d", d.Name, d.Value, 
 type Recorder struct {
 	Source   Source
 	Draws    []Draw
-	Overflow bool // the run has made more than MaxDraws draws, and Draws has the first of them
+	Overflow bool // the run exceeded MaxDraws, so Draws is truncated
 }
 
-// MaxDraws bounds a recording. It suffices for about 200,000 steps.
+// MaxDraws is the maximum length of a recording, enough for about 200,000 steps.
 const MaxDraws = 1 << 20
 
-// Reset starts a new recording from source. It overwrites the memory of r.Draws.
+// Reset starts a new recording from source, reusing the storage of r.Draws.
 func (r *Recorder) Reset(source Source) { *r = Recorder{Source: source, Draws: r.Draws[:0]} }
 
 // Choose implements [Source].
@@ -43,24 +43,25 @@ func (r *Recorder) Choose(label Label, n int) int {
 
 // Replay is a [Source] that repeats recorded draws. The zero value always returns 0.
 //
-// Draws of the [Scenario] stream come first, occur at most once each, and are matched by name. All others are matched
-// in order. Until the recording ends, a label that appears nowhere in it gets 0 and is not a mismatch, so recordings
-// stay valid when the simulator gains new draws.
+// Draws from the [Scenario] stream come first, occur at most once each, and are matched by name. All other draws are
+// matched in order. While recorded draws remain, a label that appears nowhere in the recording yields 0 and does not
+// count as a mismatch. This keeps recordings valid when new draws are added to the simulator.
 //
-// The first mismatch is saved as a [Divergence]. Replay then resynchronizes as well as it can: each draw gets the value
-// of the next nearby recorded draw with the same name, clamped to its range, or 0 if there is none.
+// The first mismatch is saved as a [Divergence]. Replay then tries to resynchronize: for each draw, it looks a short
+// distance ahead for a recorded draw with the same name. It returns that value, clamped to the requested range, or 0 if
+// there is no match.
 type Replay struct {
 	draws        []Draw
 	scenarioLen  int      // number of leading draws that belong to the Scenario stream
 	scenarioUsed int      // nonzero scenario draws consumed so far
 	next         int      // index of the next draw to match in order
-	made         int      // number of draws that the run has made
+	made         int      // number of draws made so far
 	absent       []string // labels that appear nowhere in draws
 	diverged     *Divergence
 	first        Divergence // storage for *diverged, to avoid an allocation
 }
 
-// ScenarioPrefix starts the name of every label in the [Scenario] stream, and of no other label.
+// ScenarioPrefix is the name prefix for all labels in the [Scenario] stream. No other label may use it.
 const ScenarioPrefix = "scenario."
 
 // ScenarioDraws returns the number of leading draws that belong to the [Scenario] stream.
@@ -122,7 +123,7 @@ func (r *Replay) Choose(label Label, n int) int {
 	return 0
 }
 
-// lacks reports whether no recorded draw has the name. It searches a long recording only once for each.
+// lacks reports whether name is absent from the recording. It caches absent names to avoid rescanning a long recording.
 func (r *Replay) lacks(name string) bool {
 	if !slices.Contains(r.absent, name) {
 		if slices.ContainsFunc(r.draws, func(d Draw) bool { return d.Name == name }) {
@@ -160,8 +161,8 @@ func (r *Replay) diverge(index int, want Draw, label Label, n int) {
 // Divergence returns the first mismatch between the run and the recording, or nil. It is valid until Reset.
 func (r *Replay) Divergence() *Divergence { return r.diverged }
 
-// Left returns the number of recorded draws not yet consumed, ignoring scenario draws of value 0. A run that ends with
-// draws left has also diverged.
+// Left returns the number of recorded draws not yet consumed, ignoring scenario draws whose value is 0. A nonzero
+// result at the end of a run means that the run diverged from the recording.
 func (r *Replay) Left() int {
 	left := len(r.draws) - r.next - r.scenarioUsed
 	for _, d := range r.draws[:r.scenarioLen] {
@@ -175,7 +176,7 @@ func (r *Replay) Left() int {
 // A Divergence is an error that describes where a run first departed from its recording.
 type Divergence struct {
 	Index int  // zero-based position in the recording
-	Made  int  // number of draws that the run had made before, including those that the recording lacks
+	Made  int  // number of earlier draws in the run, including any missing from the recording
 	Want  Draw // the recorded draw; N is 0 if the recording had ended
 	Got   Draw // the draw that the run requested; Value is unset
 }

@@ -30,7 +30,7 @@ func (s *Seeded) Choose(label Label, n int) int {
 	if r&(ProbOne-1) >= uint64(label.Probability) {
 		return 0
 	}
-	// The low bits decided that the value is nonzero. The independent high bits select it.
+	// The low bits determined that the value is nonzero. Use the independent high bits to pick the value.
 	hi, _ := bits.Mul64(r&^(ProbOne-1), uint64(n-1))
 	return 1 + int(hi)
 }

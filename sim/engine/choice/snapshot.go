@@ -1,14 +1,14 @@
 package choice
 
-// A Snapshot is a [Source] before its first draw, as plain data that can be sent to another process.
+// A Snapshot captures the initial state of a [Source] as plain data that can be sent to another process.
 type Snapshot struct {
 	Draws   []Draw      // the draws to replay
-	Streams [][4]uint64 // the generators that take over after them; empty for a [Replay]
+	Streams [][4]uint64 // state of the generators used once Draws is exhausted; empty for a [Replay]
 	Seeded  bool        // the source is a [Seeded]
 }
 
-// TakeSnapshot returns a snapshot of src, which must not have been used since its Reset. It returns nil unless src is
-// a [Seeded], a [Replay], a [Branch], or a [Recorder] of one of them.
+// TakeSnapshot returns a snapshot of src, which must not have been used since it was last reset. It returns nil unless
+// src is a [Seeded], a [Replay], a [Branch], or a [Recorder] wrapping one of them.
 func TakeSnapshot(src Source) *Snapshot {
 	switch src := src.(type) {
 	case *Recorder:

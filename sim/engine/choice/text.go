@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// AppendText appends draws to dst, one "name value/n" per line. Consecutive equal draws share a line that ends with a
-// repeat count. The text leaves out what a [Replay] does not need: the draws of the [Scenario] stream whose value is 0,
-// and the labels of the zeros at the end, which it only counts.
+// AppendText appends draws to dst, one "name value/n" per line. Consecutive identical draws share a line that ends with
+// a repeat count. To save space, [Scenario] draws with value 0 are omitted and trailing zeros are reduced to a count,
+// which is all that a [Replay] needs:
 //
 //	scenario.nodes 2/5
 //	clock.next 0/2 x14
@@ -44,10 +44,10 @@ func AppendText(dst []byte, draws []Draw) []byte {
 	return dst
 }
 
-// ParseText parses the format of [AppendText], skipping empty lines and lines that start with '#'. The zeros that are
-// only counted become zero Draws. It accepts at most MaxDraws draws. Errors include the line number.
+// ParseText parses the output of [AppendText], skipping empty lines and lines that start with '#'. A final "zeros N"
+// line expands to N zero Draws. ParseText accepts at most MaxDraws draws. Errors include the line number.
 func ParseText(text []byte) ([]Draw, error) {
-	// The groups are name, value, n and the optional repeat count.
+	// The capture groups are the name, the value, n and the optional repeat count.
 	drawLine := regexp.MustCompile(`^([a-z0-9.-]{1,64}) (0|[1-9]\d{0,8})/([1-9]\d{0,8})(?: x([1-9]\d{0,8}))?$`)
 	zerosLine := regexp.MustCompile(`^zeros ([1-9]\d{0,8})$`)
 
@@ -65,7 +65,7 @@ func ParseText(text []byte) ([]Draw, error) {
 		}
 
 		if m := zerosLine.FindStringSubmatch(line); m != nil {
-			if zeros, _ = strconv.Atoi(m[1]); zeros > MaxDraws-len(draws) { // zerosLine has checked the digits
+			if zeros, _ = strconv.Atoi(m[1]); zeros > MaxDraws-len(draws) { // the regexp guarantees a valid number
 				return nil, fmt.Errorf("choice: line %d: too many draws", number)
 			}
 			continue
@@ -75,7 +75,7 @@ func ParseText(text []byte) ([]Draw, error) {
 		if m == nil {
 			return nil, fmt.Errorf(`choice: line %d: not "name value/n [xcount]" or "zeros count"`, number)
 		}
-		value, _ := strconv.Atoi(m[2]) // drawLine has checked the digits
+		value, _ := strconv.Atoi(m[2]) // the regexp guarantees a valid number
 		n, _ := strconv.Atoi(m[3])
 		run := 1
 		if m[4] != "" {

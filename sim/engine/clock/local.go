@@ -16,7 +16,7 @@ const (
 // The zero value shows global time.
 type Local struct {
 	origin Time  // global time of the last jump
-	base   Time  // the reading just after that jump
+	base   Time  // clock reading just after the last jump
 	ppm    int64 // drift in parts per million; positive is fast
 }
 
@@ -36,7 +36,8 @@ func checkReading(t Time) {
 	}
 }
 
-// Local returns the reading at the given global time. It panics if that is before the last jump or after 18 years.
+// Local returns the clock's reading at the given global time. It panics if global precedes the last jump or exceeds
+// about 18 years.
 func (l *Local) Local(global Time) Time {
 	elapsed := global - l.origin
 	if elapsed < 0 || global > maxLocal {

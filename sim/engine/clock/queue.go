@@ -40,9 +40,9 @@ type entry struct {
 	id               int `state:"derived: Queue.position"`
 }
 
-// Reset gives q n idle slots, numbered from 0, and sets the time to 0. Take will choose among the given number of
-// evenly spaced instants per window: 0 means 8, and 1 makes every event happen as early as possible.
-// Reset panics if an argument is negative or n > MaxSlots.
+// Reset initializes q with n idle slots, numbered from 0, and sets the time to 0. instants is the number of evenly
+// spaced times per window that Take chooses from: 0 selects the default of 8, and 1 makes every event happen as early
+// as possible. Reset panics if either argument is negative or n > MaxSlots.
 func (q *Queue) Reset(n, instants int) {
 	if min(n, instants) < 0 || n > MaxSlots {
 		panic("clock: number of slots or instants is out of range")
@@ -85,7 +85,7 @@ func (q *Queue) Clear(id int) {
 	}
 }
 
-// remove makes an armed slot idle and returns the start of its window. The last entry fills the gap.
+// remove makes an armed slot idle and returns the start of its window. It fills the gap in q.armed with the last entry.
 func (q *Queue) remove(id int) (earliest Time) {
 	at := q.position[id] - 1
 	last := len(q.armed) - 1
@@ -100,7 +100,7 @@ func (q *Queue) remove(id int) (earliest Time) {
 // Armed reports whether slot id is armed.
 func (q *Queue) Armed(id int) bool { return q.position[id] != 0 }
 
-// Window returns what remains of the window of slot id. It panics if the slot is idle.
+// Window returns the part of a slot's window that has not yet passed. It panics if the slot is idle.
 func (q *Queue) Window(id int) (earliest, latest Time) {
 	if !q.Armed(id) {
 		panic("clock: Window called on an idle slot")
@@ -112,9 +112,10 @@ func (q *Queue) Window(id int) (earliest, latest Time) {
 // Take chooses the next slot, advances the time to an instant in its window, and makes the slot idle. It reports false
 // if no slot is armed.
 //
-// Time cannot pass the end of any window, so a slot is enabled only if its window opens before any other has closed.
-// The draw "clock.next" selects an enabled slot: 0 is the one that opens first, with ties going to the lowest id, and
-// the others follow in order of id. The draw "clock.instant" selects the time.
+// Time cannot advance past the end of any window, so a slot is eligible only if its window opens before any other
+// window closes. The "clock.next" draw selects an eligible slot. A value of 0 selects the slot that opens first, with
+// ties going to the lowest id, and higher values select the remaining slots in id order. The "clock.instant" draw then
+// selects the time.
 func (q *Queue) Take(src choice.Source) (id int, ok bool) {
 	deadline, opens := q.bounds()
 	if deadline == Never {
@@ -136,8 +137,8 @@ func (q *Queue) bounds() (deadline, opens Time) {
 	return deadline, opens
 }
 
-// chooseSlot draws one of the slots that open by deadline. The first loop is branch-free because it is hot and its
-// comparisons are unpredictable.
+// chooseSlot draws one of the slots whose windows open by deadline. The first loop is branch-free because it is on the
+// hot path and its comparisons are unpredictable.
 func (q *Queue) chooseSlot(src choice.Source, deadline, opens Time) int {
 	opens = max(opens, q.now) // all windows that are already open tie for first
 	late := 0

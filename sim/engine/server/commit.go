@@ -5,7 +5,7 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// commit executes a proposal on the leader, n. It reports whether it denied an acquire.
+// commit executes a proposal on leader n and reports whether the proposal was a denied acquire.
 func (s *Server) commit(now clock.Time, n int16, p *Proposal) (denied bool) {
 	switch {
 	case p.Key == NoKey:
@@ -24,8 +24,9 @@ func (s *Server) commit(now clock.Time, n int16, p *Proposal) (denied bool) {
 	return s.commitAcquire(now, n, p)
 }
 
-// regrant reports whether p repeats the acquire of the lock's holder or of a waiter. A holder gets its token again, and
-// its lease is not extended. A waiter keeps its place, and its reply goes to the connection of p.
+// regrant handles p if it repeats an acquire by the lock's holder or a waiter, and reports whether it did. A holder
+// receives the same token again, with no lease extension. A waiter keeps its position in the queue, and its reply will
+// be sent on p's connection.
 func (s *Server) regrant(now clock.Time, n int16, p *Proposal) bool {
 	l := &s.Locks[p.Key]
 	if l.Held && l.Owner == p.Owner {
@@ -44,7 +45,7 @@ func (s *Server) regrant(now clock.Time, n int16, p *Proposal) bool {
 	return false
 }
 
-// waitEnds returns when a wait of so many milliseconds expires on the clock of node n. A wait of 0 never does.
+// waitEnds returns the time on node n's clock when a wait, given in milliseconds, expires. A wait of 0 never expires.
 func (s *Server) waitEnds(now clock.Time, n int16, wait uint32) clock.Time {
 	if wait == 0 {
 		return clock.Never

@@ -5,7 +5,7 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// A timer is a running lease or wait.
+// A timer tracks the expiry of a lease or a wait.
 type timer struct {
 	key    int32
 	waiter int        // index into the key's queue, or -1 for its lease
@@ -51,8 +51,8 @@ func (s *Server) Expired(now clock.Time) (n int) {
 	return n
 }
 
-// Expire ends the k-th lease or wait that is due, which lets the host choose their order. It requires 0 <= k <
-// Expired(now). If it ended a wait, it returns the waiter and true.
+// Expire expires the k-th lease or wait that is due, where 0 <= k < Expired(now). This lets the host choose the order
+// of expiry. If a wait expired, Expire returns the waiter and true.
 func (s *Server) Expire(now clock.Time, k int) (denied Waiter, wait bool) {
 	n := s.Leader
 	local := s.local(n, now)
@@ -78,8 +78,8 @@ func (s *Server) Expire(now clock.Time, k int) (denied Waiter, wait bool) {
 	return w, true
 }
 
-// ExpireAll ends all leases that are due, and then all such waits. It takes linear time, whereas a loop around Expire
-// is quadratic. It panics if there is no leader.
+// ExpireAll expires all due leases and then all due waits. It takes linear time, whereas calling Expire in a loop is
+// quadratic. It panics if there is no leader.
 func (s *Server) ExpireAll(now clock.Time) {
 	local := s.local(s.Leader, now)
 	for key := range s.Locks {
@@ -88,7 +88,7 @@ func (s *Server) ExpireAll(now clock.Time) {
 		}
 	}
 
-	// A reply may close its session and so change the queues. Therefore the waiters are collected first.
+	// Collect the waiters first, because sending a reply may close a session and modify the queues.
 	var due []Waiter
 	s.dequeueFunc(func(w Waiter) bool {
 		if w.Ends <= local {

@@ -5,15 +5,17 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// A Host is the environment of a Server. It numbers keys, transports bytes, observes events, and makes the
+// A Host provides a Server's environment. It maps keys to indexes, transports bytes, observes events, and makes the
 // decisions that the protocol leaves open. Its methods must not call back into the Server, except where noted.
 type Host interface {
-	// Resolve is called for each message from a client, except keep-alives, before the server acts on it. It returns
-	// the index of the message's key, or NoKey to make the server reply E to an acquire and N to a release. The result
-	// is ignored for a digest and for the leader check. On wire 0.4, it is not called for a key set, and it may set
-	// m.Owner to recognize the request in events and replies.
+	// Resolve returns the index of m's key. It is called before the server handles each client message other than a
+	// keep-alive. Returning NoKey makes the server answer an acquire with an error and a release with not-found. The
+	// result is ignored for digests and leader checks.
+	//
+	// On wire 0.4, Resolve is not called for key sets, and it may set m.Owner so that the host can recognize the
+	// request in later events and replies.
 	Resolve(c int32, m *wire.Message) (key int32)
-	// AppendKey appends the name of a key that Resolve returned.
+	// AppendKey appends the lock name for an index returned by Resolve.
 	AppendKey(dst []byte, key int32) []byte
 
 	// Decide reports whether the server should take the action d. Always returning false yields a correct, fault-free
@@ -21,8 +23,8 @@ type Host interface {
 	Decide(d Decision) bool
 	// TokenGap returns how many tokens to skip before the next grant.
 	TokenGap() uint64
-	// LeaseTime returns how long a grant really lasts on the leader's clock, or clock.Never. A correct server returns
-	// lease (a-lease).
+	// LeaseTime returns a grant's actual duration on the leader's clock, or clock.Never. For a correct server, it
+	// returns lease unchanged (assumption a-lease).
 	LeaseTime(token uint64, lease clock.Time) clock.Time
 
 	// Observe is called for each event. It may call CommitNext on EventProposed, and Propose on EventUnfinished.
@@ -30,32 +32,32 @@ type Host interface {
 	// Reply sends the reply to a committed request on an open session; frame is the encoding of m. It may call
 	// Server.Close. It must not retain m or frame.
 	Reply(c int32, m *wire.Message, frame []byte)
-	// Write is like Reply, for any other frame.
+	// Write is like Reply, but for all other frames.
 	Write(c int32, frame []byte)
 	// Close closes a session's connection once its output has been flushed.
 	Close(c int32)
 }
 
-// NoKey is the index of a key that names no lock, such as that of the leader check.
+// NoKey is the index for a key that does not name a lock, such as the leader check's key.
 const NoKey = -1
 
-// A Decision is an optional action of the server; see Host.Decide.
+// A Decision is an optional server action; see [Host.Decide].
 type Decision uint8
 
-// The decisions. The last four are bugs; the protocol allows the others.
+// The protocol allows all of these decisions except the last four, which simulate server bugs.
 const (
 	RefuseSecret   Decision = iota // reject a valid digest
 	ExpireSecret                   // fail a request because the session's secret has expired (a-auth)
-	HangUp                         // close a session instead of taking a request, other than a leader check
+	HangUp                         // close the session instead of handling a request (except leader checks)
 	HideLeader                     // as a follower, reply not_active instead of redirecting
-	NoticeFirst                    // send L before the M of a redirect
+	NoticeFirst                    // send a leader notice before a redirect
 	KeepSession                    // keep a session open when its node steps down (wire 0.3)
-	KeepRedirected                 // keep a session open after sending M (wire 0.3)
-	CloseSilently                  // close without sending E after a malformed frame; on wire 0.4, also in StepDown
-	RejectOverload                 // reply E instead of B once a node has twice ProposalsMax proposals
-	AnswerBusy                     // reply B to an acquire
-	TimeOutEarly                   // reply T without waiting (violates a-final)
-	DenyHeldGrant                  // reply N to the release of a held grant (violates a-final)
+	KeepRedirected                 // keep a session open after a redirect (wire 0.3)
+	CloseSilently                  // close with no error frame after malformed input or, on wire 0.4, in StepDown
+	RejectOverload                 // send an error instead of busy once a node has 2*ProposalsMax proposals
+	AnswerBusy                     // reject an acquire as busy
+	TimeOutEarly                   // time out an acquire without waiting (violates a-final)
+	DenyHeldGrant                  // reply not-found to the release of a held grant (violates a-final)
 	GrantHeldLock                  // grant a lock that is already held (violates a-lease)
 	MisrouteReply                  // send a reply on another connection if its own has closed
 )
@@ -79,7 +81,7 @@ type Event struct {
 // EventKind identifies the type of an Event.
 type EventKind uint8
 
-// The kinds of events, each with the fields that it sets.
+// Event kinds. Each comment starts with the fields that the event sets.
 const (
 	EventAuthenticated EventKind = iota // Conn, Node: the client authenticated
 	EventRefused                        // Conn, Node: the digest was rejected
@@ -92,12 +94,12 @@ const (
 	EventFreed                          // Node, Key, Token, Released: the grant ended
 	EventNotFound                       // Node, Key, Token: a release found no such grant
 	EventLeaderChecked                  // Node: the leader committed a leader check
-	EventDropped                        // Conn, Key, Owner: a queued acquire ended with its connection
+	EventDropped                        // Conn, Key, Owner: a queued acquire was dropped when its connection closed
 	EventLost                           // Key, Owner: a queued acquire was lost in a leader change
 	EventUnanswered                     // Conn, Node: a reply's connection had already closed
 	EventSteppedDown                    // Node: the node learned that it is no longer the leader
-	EventUnfinished                     // Conn, Node, Data: a session ended in the middle of this request
-	EventClosed                         // Conn, Node: a session has ended
+	EventUnfinished                     // Conn, Node, Data: a session ended partway through the request in Data
+	EventClosed                         // Conn, Node: a session ended
 )
 
 // emit passes an event to the host. It reuses s.event to avoid an allocation.

@@ -16,33 +16,33 @@ import (
 type Node struct {
 	Up          bool
 	Leads       bool
-	KnownLeader int16 // the node that it believes to be the leader, or -1
+	KnownLeader int16 // the node this node believes is the leader, or -1
 	Defect      Defect
 	Clock       clock.Local
 	Proposals   []Proposal
 }
 
-// A Defect is the way in which a node fails every request, although it accepts clients. Such a node must not lead.
+// A Defect makes a node fail every request while still accepting connections. A defective node must not be the leader.
 type Defect uint8
 
-// The defects.
+// Values for [Node.Defect].
 const (
 	NoDefect Defect = iota
 
-	// With these, the node answers leader checks from memory, which violates a-check.
+	// A node with one of these defects passes leader checks without committing them, which violates assumption a-check.
 
-	Mute       // it does not reply
-	Refusing   // it replies not_active
-	Misleading // it redirects to its KnownLeader
-	HangingUp  // it closes the connection
+	Mute       // never replies
+	Refusing   // replies not_active
+	Misleading // redirects to its KnownLeader
+	HangingUp  // closes the connection
 
-	// With these, it fails leader checks too.
+	// A node with one of these defects also fails leader checks.
 
-	Inactive   // it replies not_active
-	Leaderless // it replies no_leader
+	Inactive   // replies not_active
+	Leaderless // replies no_leader
 )
 
-// mishandle treats the request m on session c as the Defect of its node says.
+// mishandle responds to request m on session c according to the node's Defect.
 func (s *Server) mishandle(c int32, m *wire.Message) {
 	switch defect := s.Nodes[s.Sessions[c].Node].Defect; {
 	case defect == Inactive:
@@ -63,21 +63,21 @@ func (s *Server) mishandle(c int32, m *wire.Message) {
 // A Proposal is a request that a node has accepted but not yet committed.
 type Proposal struct {
 	Op     wire.Op
-	Refuse bool  // the node was full; reply B at commit, once its leadership is confirmed (a-final)
+	Refuse bool  // the node was full; reply busy once the commit confirms its leadership (a-final)
 	Key    int32 // index of the lock, or NoKey for the leader check
 	Owner  uint64
 	Token  uint64 // the token to release
-	Wait   uint32 // requested wait, in milliseconds; 0 waits forever, or on wire 0.4 not at all
+	Wait   uint32 // requested wait, in milliseconds; 0 means forever on wire 0.3 and try-lock on wire 0.4
 	Lease  uint32 // requested lease, in milliseconds
 	Reply  ReplyTo
 }
 
-// Propose queues the request m, whose key has the given index, on the node of session c. An overloaded node may close
-// the session instead; see RejectOverload.
+// Propose queues request m for commit on session c's node. key is the index of the request's lock. An overloaded node
+// may close the session instead; see RejectOverload.
 func (s *Server) Propose(c, key int32, m *wire.Message) {
 	sess := &s.Sessions[c]
 	n := &s.Nodes[sess.Node]
-	// At twice the limit, even queueing the request to reply B may be too expensive.
+	// At twice the limit, the node may be too overloaded even to queue the request for a busy reply.
 	if len(n.Proposals) >= 2*s.opts.ProposalsMax && s.Host.Decide(RejectOverload) {
 		s.sendError(c, "overloaded")
 		return
@@ -119,8 +119,8 @@ func (s *Server) CommitNext(now clock.Time, n int16) (p Proposal, denied bool) {
 	return p, s.commit(now, n, &p)
 }
 
-// StepDown turns node n into a follower. The node discards its proposals and redirects its clients; see KeepSession.
-// On wire 0.4, it answers its proposals with I and redirects its queued acquires; see CloseSilently.
+// StepDown turns node n into a follower. The node discards its proposals and redirects its clients; see KeepSession. On
+// wire 0.4, it answers the proposals as indeterminate and redirects its queued acquires; see CloseSilently.
 func (s *Server) StepDown(n int16) {
 	node := &s.Nodes[n]
 	node.Leads = false
@@ -140,7 +140,7 @@ func (s *Server) StepDown(n int16) {
 	}
 }
 
-// ClearLeader leaves the server without a leader. The deposed leader is unaware of that until StepDown.
+// ClearLeader leaves the server without a leader. The deposed node still considers itself the leader until StepDown.
 func (s *Server) ClearLeader() { s.Leader = -1 }
 
 // BecomeLeader makes node n the leader. It inherits the committed state but not its predecessor's timers, so it
@@ -168,7 +168,7 @@ func (s *Server) BecomeLeader(now clock.Time, n int16) {
 
 	if s.opts.Wire04 {
 		s.loseQueued(func(node int16) bool { return node != n })
-		s.redirectLost(n) // it may lead again without having stepped down
+		s.redirectLost(n) // n may have been deposed and re-elected without stepping down
 	} else if s.opts.QueueLost {
 		s.dequeueFunc(func(w Waiter) bool {
 			s.emit(Event{Kind: EventLost, Key: w.Key, Owner: w.Owner})
@@ -182,7 +182,8 @@ func (s *Server) BecomeLeader(now clock.Time, n int16) {
 	}
 }
 
-// SendNotices makes node n announce leader to its authenticated clients with L. It returns the number of frames sent.
+// SendNotices sends a leader notice (L) from node n to each of its authenticated clients. It returns the number of
+// notices sent.
 func (s *Server) SendNotices(n, leader int16) int {
 	sent := 0
 	for c := range s.Sessions {
@@ -194,8 +195,8 @@ func (s *Server) SendNotices(n, leader int16) int {
 	return sent
 }
 
-// redirect tells the client of a follower where the leader is, or sends an error. On wire 0.3, it usually closes the
-// session. On wire 0.4, it answers the request with the given ID.
+// redirect points a follower's client to the leader, or sends an error. On wire 0.3, it usually closes the session. On
+// wire 0.4, it answers the request with the given ID.
 func (s *Server) redirect(c int32, id uint64) {
 	n := s.Sessions[c].Node
 	leader := s.Nodes[n].KnownLeader

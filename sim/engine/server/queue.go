@@ -2,7 +2,7 @@ package server
 
 import "slices"
 
-// Waiters iterates over all queued acquires, by key and then oldest first. The loop must not change a queue.
+// Waiters iterates over all queued acquires, by key and then oldest first. The loop body must not modify any queue.
 func (s *Server) Waiters(yield func(*Waiter) bool) {
 	for key := range s.Locks {
 		for i := 0; i < len(s.Locks[key].Queue); i++ {
@@ -13,15 +13,15 @@ func (s *Server) Waiters(yield func(*Waiter) bool) {
 	}
 }
 
-// Enqueue appends a copy of w to the queue of its key, without checking any limit.
+// Enqueue appends a copy of w to its key's queue without checking any limits.
 func (s *Server) Enqueue(w *Waiter) {
 	l := &s.Locks[w.Key]
 	l.Queue = append(l.Queue, *w)
 	s.Queued++
 }
 
-// shortQueue is the maximum length at which a queue is shifted when its head leaves. Shifting keeps the capacity, so
-// that simulations do not allocate, but it takes linear time.
+// shortQueue is the longest queue whose head is removed by shifting the other elements down. Shifting preserves the
+// slice's capacity, which avoids allocations in simulations, but takes linear time. Longer queues are resliced.
 const shortQueue = 256
 
 // dequeue removes and returns the i-th waiter for key.

@@ -12,33 +12,33 @@ import (
 // Options sets a server's limits and policies. The limits have no defaults.
 type Options struct {
 	Addrs  []string // advertised address of each node; at least one
-	Secret string   // what clients must authenticate with; may be empty
+	Secret string   // shared secret that clients authenticate with; may be empty
 
-	// ChallengeName is the name in the challenges of wire 0.3. If it is empty, wire03.ChallengeName applies.
+	// ChallengeName is the name sent in wire 0.3 challenges. It defaults to wire03.ChallengeName.
 	ChallengeName string
 
-	// Wire04 selects wire 0.4 instead of 0.3; see wire04.CheckCluster. Regrant and QueueLost are then ignored: requests
-	// have no owner, and a queue never passes to another node.
+	// Wire04 selects wire 0.4 instead of 0.3; see wire04.CheckCluster for its requirements. Regrant and QueueLost are
+	// ignored on wire 0.4, where requests have no owner and a new leader never inherits the queue.
 	Wire04      bool
-	Fingerprint wire04.Fingerprint // names a cluster on wire 0.4; zero stands for wire04.DefaultFingerprint
+	Fingerprint wire04.Fingerprint // identifies the cluster on wire 0.4; defaults to wire04.DefaultFingerprint
 
 	Conns        int // number of session slots
 	Keys         int // initial size of Server.Locks, which grows on demand
-	ProposalsMax int // limit on uncommitted requests per node; further acquires get B
-	QueueMax     int // limit on queued acquires per key; further ones get B
-	WaitersMax   int // limit on queued acquires in total; further ones get B
+	ProposalsMax int // limit on uncommitted requests per node; excess acquires are rejected as busy
+	QueueMax     int // limit on queued acquires per key; excess acquires are rejected as busy
+	WaitersMax   int // limit on total queued acquires; excess acquires are rejected as busy
 
-	Regrant       bool   // an acquire with the key and owner of a holder or waiter is the same acquire (a-owner)
+	Regrant       bool   // treat an acquire with a holder's or waiter's key and owner as a retry (a-owner)
 	QueueDies     bool   // a queued acquire is dropped when its connection closes
 	QueueLost     bool   // a new leader starts with an empty queue
-	LeaseRestarts bool   // a new leader restarts the leases in full
-	WaitRestart   uint32 // a new leader resets each finite wait to this many milliseconds, or in full if longer
+	LeaseRestarts bool   // a new leader restarts each lease from the beginning
+	WaitRestart   uint32 // a new leader restarts each finite wait, extending it to at least this many milliseconds
 	DriftPPM      int64  // maximum drift of a node's clock, in parts per million
 	FirstToken    uint64 // initial value of Server.Token; all granted tokens are higher
 }
 
-// A Server consists of nodes, their sessions, and the committed state. The committed state stands for what a majority
-// of the nodes has agreed on, and only the leader changes it.
+// A Server consists of nodes, their sessions, and the committed state. The committed state represents what a majority
+// of nodes has agreed on, and only the leader changes it.
 //
 // The exported fields are read-only, with these exceptions: to inject faults, a host may change Token and a node's
 // Up, KnownLeader, Leads, Defect and Clock.
@@ -50,7 +50,7 @@ type Server struct {
 	Nodes    []Node
 	Sessions []Session
 	Locks    []Lock // indexed by key
-	Queued   int    // number of queued acquires of all keys
+	Queued   int    // number of queued acquires across all keys
 
 	opts Options `state:"config"`
 
@@ -81,7 +81,7 @@ type Waiter struct {
 	Reply ReplyTo
 	Ends  clock.Time // when the wait expires, on the leader's clock, or clock.Never
 
-	excess uint32 // milliseconds by which the wait is longer than Options.WaitRestart
+	excess uint32 // milliseconds by which the wait exceeds Options.WaitRestart
 }
 
 // Reset reinitializes s, reusing its memory. Afterwards all nodes are up with exact clocks, and there are no sessions,

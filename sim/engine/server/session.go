@@ -20,9 +20,9 @@ type Session struct {
 	Partial       []byte // received bytes that do not yet form a complete request
 	Read          uint64 `state:"report"` // stream offset of the current request
 
-	digest [wire03.DigestSize]byte // the correct answer to the challenge; on wire 0.4, padded with zeros
+	digest [wire03.DigestSize]byte // expected response to the challenge; zero-padded on wire 0.4
 
-	lost []uint64 `state:"unused: wire 0.4"` // the IDs of unanswered acquires that have left the queue
+	lost []uint64 `state:"unused: wire 0.4"` // IDs of acquires dropped from the queue but not yet answered
 }
 
 // servedBy reports whether the session is open on node n and has completed its handshake.
@@ -41,7 +41,7 @@ func (s *Server) decode(sess *Session, buf []byte, m *wire.Message) (int, error)
 	return wire03.ParseDigest(buf, m)
 }
 
-// Append appends the frame of m on the server's wire to dst, and returns the extended buffer.
+// Append encodes m in the server's wire format, appends it to dst, and returns the extended buffer.
 func (s *Server) Append(dst []byte, m *wire.Message) []byte {
 	if s.opts.Wire04 {
 		return wire04.Append(dst, m)
@@ -49,7 +49,7 @@ func (s *Server) Append(dst []byte, m *wire.Message) []byte {
 	return wire03.Append(dst, m)
 }
 
-// encode returns the frame of m, which is valid until the next call.
+// encode returns the encoding of m. The result is valid until the next call.
 func (s *Server) encode(m *wire.Message) []byte {
 	s.frame = s.Append(s.frame[:0], m)
 	return s.frame
@@ -80,9 +80,9 @@ func (s *Server) Open(c int32) {
 	sess.lost = nil
 }
 
-// Challenge starts the handshake of session c, unless it has closed. The nonce must be valid in a wire.OpChallenge. A
-// host simulates a slow or silent node by calling Challenge late or never. On wire 0.4, the nonce is cut or padded
-// to wire04.NonceSize bytes.
+// Challenge starts the handshake on session c, unless the session is closed. The nonce must be valid for a
+// wire.OpChallenge; on wire 0.4, it is truncated or padded to wire04.NonceSize bytes. A host can simulate a slow or
+// unresponsive node by calling Challenge late or not at all.
 func (s *Server) Challenge(c int32, nonce []byte) {
 	sess := &s.Sessions[c]
 	sess.Challenged = true
@@ -102,7 +102,7 @@ func (s *Server) Receive(c int32, data []byte) {
 		return
 	}
 
-	// Partial is empty while requests execute, so that Closed does not take them for an unfinished frame.
+	// Keep Partial empty while requests execute, so that Closed does not mistake them for an incomplete frame.
 	data = append(sess.Partial, data...)
 	sess.Partial = data[:0]
 	for sess.Open {
@@ -157,7 +157,7 @@ func (s *Server) handle(c int32, m *wire.Message) {
 		s.redirect(c, m.ID)
 	case wire03.IsLeaderCheck(m):
 		s.Propose(c, NoKey, m)
-	case key < 0 && m.Op == wire.OpRelease: // no such lock is ever held, so there is nothing to commit
+	case key < 0 && m.Op == wire.OpRelease: // an unknown key is never held, so there is nothing to commit
 		s.Send(c, &wire.Message{Op: wire.OpNotFound, Key: m.Key, Token: m.Token, ID: m.ID})
 	case key < 0 && s.opts.Wire04:
 		s.reject(c, m.ID, wire04.CodeBadKey)
@@ -188,21 +188,22 @@ func (s *Server) authenticate(c int32, digest []byte) {
 	s.emit(Event{Kind: EventAuthenticated, Node: sess.Node, Conn: c})
 }
 
-// Send writes m to session c, unless it has closed.
+// Send writes m to session c if the session is open.
 func (s *Server) Send(c int32, m *wire.Message) {
 	if s.Sessions[c].Open {
 		s.Host.Write(c, s.encode(m))
 	}
 }
 
-// sendLeader sends M or L. Each wire encodes its own name of the leader.
+// sendLeader sends a redirect (M) or a leader notice (L). Wire 0.3 identifies the leader by address, and wire 0.4 by
+// slot.
 func (s *Server) sendLeader(c int32, op wire.Op, id uint64, leader int16) {
 	s.text = append(s.text[:0], s.opts.Addrs[leader]...)
 	s.Send(c, &wire.Message{Op: op, ID: id, Slot: s.slot(leader), Text: s.text})
 }
 
-// reject answers a request with E instead of executing it. On wire 0.3, where E names no request, it ignores id and
-// closes session c. On wire 0.4, reason must be one of that wire's codes.
+// reject answers a request with an error instead of executing it. On wire 0.3, errors do not identify a request, so
+// reject ignores id and closes session c. On wire 0.4, reason must be a valid error code.
 func (s *Server) reject(c int32, id uint64, reason string) {
 	s.text = append(s.text[:0], reason...)
 	s.Send(c, &wire.Message{Op: wire.OpError, ID: id, Text: s.text})
@@ -211,8 +212,8 @@ func (s *Server) reject(c int32, id uint64, reason string) {
 	}
 }
 
-// sendError sends an E frame with the given reason and closes session c. Wire 0.4 has no error for a whole session,
-// except for the refusal of a handshake; otherwise it only closes.
+// sendError sends an error with the given reason and closes session c. On wire 0.4, the only session-level error is a
+// refused handshake, so in all other cases sendError just closes the session.
 func (s *Server) sendError(c int32, reason string) {
 	switch sess := &s.Sessions[c]; {
 	case !s.opts.Wire04:
@@ -247,7 +248,7 @@ func (s *Server) Reply(n int16, to ReplyTo, key int32, m wire.Message) {
 	}
 }
 
-// reachable reports whether the connection that to identifies is still open.
+// reachable reports whether a reply's destination connection is still open.
 func (s *Server) reachable(to ReplyTo) bool {
 	sess := &s.Sessions[to.Conn]
 	return sess.Open && sess.Incarnation == to.Incarnation
@@ -274,14 +275,14 @@ func (s *Server) Closed(c int32) {
 	}
 	sess.Partial = sess.Partial[:0]
 
-	// Only the leader drops queued acquires: another node cannot change the queue.
+	// Only the leader drops queued acquires, because no other node can change the queue.
 	if s.opts.QueueDies && sess.Node == s.Leader {
 		s.dropQueued(ReplyTo{Conn: c, Incarnation: sess.Incarnation})
 	}
 	s.emit(Event{Kind: EventClosed, Node: sess.Node, Conn: c})
 }
 
-// dropQueued ends the queued acquires of a connection that has ended.
+// dropQueued removes a closed connection's queued acquires.
 func (s *Server) dropQueued(conn ReplyTo) {
 	s.dequeueFunc(func(w Waiter) bool {
 		dropped := w.Reply.Conn == conn.Conn && w.Reply.Incarnation == conn.Incarnation

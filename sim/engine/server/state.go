@@ -111,7 +111,8 @@ func (e *encoder) node(n *Node) {
 	}
 }
 
-// end encodes the time left until an expiry. Without a leader it encodes nothing, since the next leader reschedules it.
+// end encodes the time remaining until expiry time t. If there is no leader, it encodes nothing because the next leader
+// will reschedule the expiry.
 func (e *encoder) end(t clock.Time) {
 	if e.s.Leader < 0 {
 		return
@@ -122,7 +123,7 @@ func (e *encoder) end(t clock.Time) {
 	e.Uint(uint64(t))
 }
 
-// replyTo encodes where a reply goes, if it can still arrive.
+// replyTo encodes a reply's destination, using 0 for any closed connection.
 func (e *encoder) replyTo(to ReplyTo) {
 	conn := uint64(0)
 	if e.s.reachable(to) {

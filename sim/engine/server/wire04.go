@@ -7,11 +7,11 @@ import (
 	"ticketing/model/wire04"
 )
 
-// This file has what the server does only on wire 0.4. There, M and E answer one request and promise that it was not
-// executed, so the session stays open. A node can promise that of a queued acquire only because no other node inherits
-// its queue.
+// This file implements server behavior specific to wire 0.4. On that wire, a redirect (M) or error (E) answers a single
+// request and guarantees that it was not executed, so the session stays open. The guarantee holds even for queued
+// acquires because a new leader never inherits the queue.
 
-// slot returns the name of node n on the wire.
+// slot returns the slot that identifies node n on the wire.
 func (s *Server) slot(n int16) uint8 { return wire04.Slot(int(n), len(s.Nodes)) }
 
 func (s *Server) challenge04(c int32, nonce []byte) {
@@ -25,8 +25,8 @@ func (s *Server) challenge04(c int32, nonce []byte) {
 	s.Send(c, &wire.Message{Op: wire.OpChallenge, Slot: slot, Text: padded[:]})
 }
 
-// loseQueued removes the queued acquires of closed sessions, and of the nodes for which lost returns true. Open
-// sessions remember theirs until redirectLost.
+// loseQueued removes every queued acquire whose session is closed or whose node satisfies lost. Open sessions record
+// the removed request IDs so that redirectLost can answer them.
 func (s *Server) loseQueued(lost func(n int16) bool) {
 	s.dequeueFunc(func(w Waiter) bool {
 		if s.reachable(w.Reply) {
@@ -53,8 +53,8 @@ func (s *Server) redirectLost(n int16) {
 	}
 }
 
-// answerPending ends every request of node n, which has stepped down with the given proposals. The node cannot know
-// whether its successor commits those.
+// answerPending resolves all pending requests on node n after it steps down. Uncommitted proposals are answered as
+// indeterminate because the node cannot know whether its successor will commit them.
 func (s *Server) answerPending(n int16, proposals []Proposal) {
 	for _, p := range proposals {
 		if s.reachable(p.Reply) {

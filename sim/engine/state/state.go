@@ -1,30 +1,30 @@
-// Package state has helpers for copying and encoding the state of a simulation.
+// Package state provides helpers for copying and encoding simulation state.
 //
 // The model checker treats two states as the same if their encodings are equal. An encoding must therefore be canonical
 // and include everything that can affect future behavior. Encodings are never decoded.
 //
-// # Marks
+// # Exempting fields
 //
-// A test requires every field that is reachable from a simulated cluster to be copied by CopyFrom and to affect
-// AppendState. A field that is exempt gives its reason in a struct tag:
+// A test verifies that every field reachable from a simulated cluster is copied by CopyFrom and affects the output of
+// AppendState. To exempt a field, mark it with a struct tag that gives the reason:
 //
 //	queued int `state:"derived: entries"`
 //
-// These fields need be neither copied nor encoded:
+// Fields with these tags do not need to be copied or encoded:
 //
-//   - own: belongs to one instance, as do links between its parts, observers and lent buffers
-//   - scratch: carries nothing from one step to the next
+//   - own: specific to one instance, such as internal links, observers and borrowed buffers
+//   - scratch: holds no state between steps
 //
-// These must be copied:
+// Fields with these tags must be copied but do not need to be encoded:
 //
-//   - config: is set for a whole run
-//   - report: is a result, or is only used to describe the run
-//   - derived: follows from the encoded state that the tag names
-//   - neutral: cannot change a verdict, for the reason in the tag
-//   - unused: serves the feature that the tag names, which model checking does not use
+//   - config: constant for the whole run
+//   - report: holds a result or is used only to describe the run
+//   - derived: computed from the encoded state named in the tag
+//   - neutral: cannot affect a verdict, for the reason given in the tag
+//   - unused: belongs to the feature named in the tag, which model checking does not use
 //
-// A mark covers all parts of the field, unless a second tag lists some: only:"start end". The test rejects a mark
-// that is not needed. It cannot tell whether the reason is true.
+// An exemption covers all subfields unless a second tag, such as only:"start end", restricts it. The test rejects
+// unnecessary exemptions but cannot verify that the stated reason is true.
 package state
 
 import "encoding/binary"
@@ -67,8 +67,8 @@ func (e *Encoder) Bytes(b []byte) {
 	e.Dst = append(e.Dst, b...)
 }
 
-// Clear returns an empty map, which is m unless that is nil or large. Clearing takes as long as the map has ever been
-// large, so one long run would slow down all later ones.
+// Clear empties m and returns it, or returns a new map if m is nil or large. Large maps are not reused because clearing
+// a map takes time proportional to its peak size, so one long run would slow down every later run.
 func Clear[M ~map[K]V, K comparable, V any](m M) M {
 	if m == nil || len(m) > 256 {
 		return M{}
