@@ -1,5 +1,6 @@
-// Package adapter defines [Client], the interface through which any lock client enters the simulator. Package sim
-// exports it as sim.Client. The subpackages implement it.
+// Package adapter defines [Client], the interface a lock client implements to run in the simulator. Package sim
+// re-exports it as sim.Client. Most users need one of the existing implementations: package wasm runs Go clients,
+// package process runs clients in other languages, and package core runs this module's state machine.
 package adapter
 
 import (
@@ -11,33 +12,35 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// A Client is one client process in a simulation. Calls, network events and time go in; dials, writes, closes and
-// returns come out. It may use several connections at once and choose its owners freely. It must be deterministic.
+// A Client is one simulated client process. Its inputs are calls, network events and clock ticks; its outputs are
+// dials, writes, closes and call results. It may use several connections concurrently and choose any owner IDs, but it
+// must be deterministic.
 //
-// An error from Start or Step ends the run. A [*trace.Failure] is a failure of the client, such as a panic or a hang.
-// Any other error means that the client could not be tested. A panic in any method is a failure of the client.
+// An error from Start or Step ends the run. A [*trace.Failure] reports a client failure, such as a panic or a hang; any
+// other error means the client could not be tested. A panic in any method also counts as a client failure.
 //
 // A Client that holds resources other than memory also implements io.Closer.
 type Client interface {
-	// Start discards all state and starts the client anew, for a new run or after a simulated crash. The simulator
-	// delivers a Tick at the Deadline, which lets a client dial before its first call.
+	// Start discards all state and restarts the client, for a new run or after a simulated crash. A client that wants
+	// to dial before its first call can request a Tick through Deadline.
 	Start(now trace.Time, s *Setup) error
-	// Step handles one input at the given reading of the client's clock, which may drift and jump, also backwards. It
-	// returns once the client is idle. The effects are performed in order, and are valid until the next Step.
+	// Step handles one input and returns once the client is idle. now is the time on the client's clock, which may
+	// drift and may jump in either direction. The simulator performs the returned effects in order. They remain valid
+	// until the next Step.
 	Step(now trace.Time, in *Input) ([]Effect, error)
-	// Deadline returns the reading of the client's clock at which it needs a Tick, or [trace.Never]. Any Step
-	// from then on may take the place of that Tick, so every Step must handle the timers that are due.
+	// Deadline returns the time on the client's clock when it next needs a Tick, or [trace.Never]. Once the deadline
+	// passes, the simulator may deliver another input instead of the Tick, so every Step must handle expired timers.
 	Deadline() trace.Time
 }
 
-// An Attributor is a Client that can tell which call an acquire on the wire belongs to. For other clients the
-// simulator infers that: it gives the open acquires of a client each a different pair of key and lease.
+// An Attributor is a Client that can map an acquire request on the wire to the call that caused it. For other clients,
+// the simulator infers the mapping by giving each of the client's pending acquires a distinct (key, lease) pair.
 type Attributor interface {
-	// AcquireOf returns the call for which the latest Step wrote owner, or 0 if there is none.
+	// AcquireOf returns the call whose request the latest Step wrote with the given owner, or 0 if there is none.
 	AcquireOf(owner uint64) trace.OpID
 }
 
-// A Cloner is a Client whose state can be copied and fingerprinted. Only model checking needs that.
+// A Cloner is a Client whose state can be copied and fingerprinted. Only the model checker requires this interface.
 type Cloner interface {
 	// CopyFrom makes the receiver a deep copy of src, which comes from the same [Adapter].
 	CopyFrom(src Client)
@@ -50,176 +53,188 @@ type Cloner interface {
 type Adapter struct {
 	// Name identifies the implementation in reports and replay files, such as "core" or "./my/client".
 	Name string
-	// Driver is the command of a client that runs as a child process. It stands in place of Name.
+	// Driver is the command line of a client that runs as a child process. If set, it is used instead of Name.
 	Driver string
-	// Sandboxed says that the client's code runs apart from the simulator, under limits of its own, so that it can
-	// neither hang nor end this process.
+	// Sandboxed indicates that the client's code runs in isolation with its own resource limits, so it cannot hang or
+	// crash the simulator.
 	Sandboxed bool
-	// Worker is the command line with which this executable serves as a worker process; see sweep.Isolate.
+	// Worker is the command line that runs this executable as a worker process; see sweep.Isolate.
 	Worker []string
-	// Build is a hash of the client's code if that is not compiled into the simulator, and otherwise 0.
+	// Build is a hash of the client's code, or 0 if the client is compiled into the simulator.
 	Build uint64
-	// Cost is roughly how many times longer a run takes than with this module's core; 0 means 1. Batches and search
-	// budgets are divided by it. It is declared rather than measured, so that every machine gets the same results.
+	// Cost is the approximate duration of a run relative to a run of this module's core; 0 means 1. Batch sizes and
+	// search budgets are divided by Cost. It is declared rather than measured so that results are the same on every
+	// machine.
 	Cost int
-	// ShrinkSteps is the budget of one shrink in simulation steps, before Cost scales it. Unlike a time, it gives every
-	// machine the same result. 0 means 3,000,000, about 10 s of CPU time. The search that follows a replay gets a tenth.
+	// ShrinkSteps is the budget for shrinking one failure, in simulation steps, before scaling by Cost. Counting steps
+	// rather than time makes the result the same on every machine. The default is 3,000,000, or about 10 s of CPU time.
+	// The search that follows a replay uses a tenth of this budget.
 	ShrinkSteps int
-	// StepCPU is the CPU time after which a step in a worker process counts as a hang; 0 means 500 ms. A step normally
-	// takes microseconds. Unlike wall-clock time, CPU time does not pass while a process is starved or suspended.
+	// StepCPU is how much CPU time a step in a worker process may use before it counts as a hang; 0 means 500 ms. A
+	// step normally takes microseconds. Limiting CPU time rather than wall-clock time avoids false alarms when the
+	// process is starved or suspended.
 	StepCPU time.Duration
-	// StartSteps is roughly how many of its steps take as long as starting the client, if that is slow.
+	// StartSteps is the approximate cost of starting the client, measured in steps. Set it if startup is slow.
 	StartSteps int64
-	// WallClock says that the client has a wall clock besides its monotonic one, and honors [Input.Jump].
+	// WallClock indicates that the client has both a wall clock and a monotonic clock, and honors [Input.Jump].
 	WallClock bool
-	// Guest says that the client has goroutines, calls with a context, and connections of type net.Conn. It honors
-	// [Input.Cancelled] and [Input.Rested], and calls [Setup.Strikes] and [Setup.Preempter].
+	// Guest indicates that the client uses goroutines, contexts and net.Conn. Such a client honors [Input.Cancelled]
+	// and [Input.Idle], and calls [Setup.MaybeInject] and [Setup.Preempter].
 	Guest bool
-	// Tuned says that the client honors [Setup.Tuning].
+	// Tuned indicates that the client honors [Setup.Tuning].
 	Tuned bool
-	// Core says that the client is this module's core, which is held to its policy besides the contract.
+	// Core indicates that the client is this module's core, which must follow its own policy (client/POLICY.md) in
+	// addition to the contract that applies to all clients.
 	Core bool
 	// New returns an instance that has not been started. A simulator reuses it for many runs.
 	New func() Client
-	// Traits returns what the client declares about itself for a run with the given [Setup.Tuning].
+	// Traits returns the traits the client declares for a run with the given [Setup.Tuning].
 	Traits func(tuning any) trace.Traits
 }
 
 // Setup configures a client for one run. Its fields stay valid until the next Start.
 type Setup struct {
-	Index  int      // the number of this client in the cluster, from 0
-	Addrs  []string // the configured addresses of the nodes, as host:port
+	Index  int      // this client's zero-based index in the cluster
+	Addrs  []string // the configured node addresses, as host:port
 	Secret string
-	Keys   []string // the keys of the workload; the trace names them by index
-	// Seed is the client's only entropy. It differs between the clients of a run, and after a crash.
+	Keys   []string // the workload's keys; the trace refers to them by index
+	// Seed is the client's only source of randomness. Each client in a run has its own seed, which changes after a
+	// crash.
 	Seed uint64
-	// OwnerBase is for clients that count their owners. Those above it are unique in the run and easy to read.
+	// OwnerBase is the starting point for clients that generate owner IDs from a counter. Counting up from it yields
+	// IDs that are unique within the run and easy to read.
 	OwnerBase uint64
-	// Tuning holds the timeouts and table sizes that the scenario drew for this module's client, as a *demux.Options.
-	// Other clients ignore it.
+	// Tuning is a *demux.Options with the timeouts and table sizes the scenario chose for this module's client. Other
+	// clients ignore it.
 	Tuning any
-	// OpShift asks a client that passes operation IDs on to shift them left by this many bits, to test large ones.
+	// OpShift is used to test large operation IDs. An adapter that forwards IDs to its client should shift them left by
+	// this many bits.
 	OpShift int
-	// Scope says that the run is one of a model checker, so a [SelfChecker] must check itself in every step.
+	// Scope indicates that the model checker is driving the run, so a [SelfChecker] must check itself on every step.
 	Scope bool
 	// Source supplies the client's scheduling decisions, so that they are recorded and shrunk with the run.
 	Source choice.Source
-	// Reserve is for a client that must know during a Step how much it has sent, like the caller of send(2). Given a
-	// connection on which it may write, it returns how many of size more bytes the network accepts. It may be called
-	// again until it returns fewer. The Step must return one Write of exactly those bytes, even if there are none.
-	// The thread that sends is then preempted for the given pause, so that a reply can overtake it.
+	// Reserve lets a client learn during a Step how many bytes it sent, as it would from send(2). It offers size more
+	// bytes to a writable connection and returns how many the network accepts. The client may call it repeatedly until
+	// the network accepts fewer bytes than offered. The Step must then return a single Write containing exactly the
+	// accepted bytes, even if there are none.
+	//
+	// After each call, the sending thread is preempted for the returned pause, so a reply can arrive before the send
+	// returns.
 	Reserve func(conn trace.ConnID, size int) (accepted int, pause trace.Time)
-	// Preempter is for a client that is an [Adapter.Guest]. It may be nil.
+	// Preempter schedules goroutine preemptions for clients that set [Adapter.Guest]. It may be nil.
 	Preempter Preempter
-	// Strikes is for a client whose adapter carries out the faults of the transport. Called during a Step, at an
-	// opportunity for f on a connection, it reports whether f strikes, and adds it to the trace if so. It may be nil.
+	// MaybeInject is for adapters that simulate transport faults themselves. The adapter calls it during a Step
+	// wherever f could occur on conn. It reports whether to inject f and, if so, records the fault in the trace.
+	// MaybeInject may be nil.
 	Strikes func(f fault.Fault, conn trace.ConnID) bool
 	// Probes counts the client's coverage probes. It may be nil.
 	Probes *probe.Counts
 }
 
-// A Preempter decides where the goroutines of a client are switched, as the fault client.switch. The client calls it
-// during Start and Step.
+// A Preempter implements the client.switch fault by deciding where to preempt a client's goroutines. The client calls
+// it during Start and Step.
 type Preempter interface {
-	// Distance draws where the next preemption happens. The client asks when a step begins and after each preemption.
-	// A distance that the step does not cover lapses, so that shrinking can remove one preemption without moving those
-	// of later steps.
+	// Distance randomly chooses how far away the next preemption is. The client calls it at the start of each step and
+	// after each preemption. Any distance remaining at the end of a step is discarded, so that the shrinker can remove
+	// one preemption without shifting the preemptions in later steps.
 	Distance() Distance
-	// Passes is called at the point at which the distance is covered. If it returns true, nothing happens there, and
-	// the client asks again at the next point that counts.
+	// Passes is called when the client reaches the point selected by Distance. If it returns true, the goroutine passes
+	// the point without being preempted, and the client calls Passes again at the next eligible point.
 	Passes(Place) bool
-	// Preempted reports a preemption. where is printable, and names what the goroutine was about to call. pause is how
-	// long it sleeps on the client's clock, which [trace.Traits.Slack] must cover, or 0 if it only yields.
+	// Preempted records a preemption. where is a printable description of the call the goroutine was about to make.
+	// pause is how long the goroutine sleeps on the client's clock, or 0 if it only yields. [trace.Traits.Slack] must
+	// allow for the pause.
 	Preempted(where string, pause trace.Time)
 }
 
-// A Place is a preemption point in the code of a client. It has no line number, so that an edit elsewhere leaves it the
-// same. Both names are printable, and have no spaces.
+// A PreemptionPoint is a location in a client's code where a goroutine can be preempted. It omits the line number so
+// that unrelated edits do not change it. Both function names are printable and contain no spaces.
 type Place struct {
-	Function string // the one that is about to run
+	Function string // the function about to run
 	Caller   string
 }
 
-// A Distance says at which of a client's next preemption points the goroutine that runs then is preempted.
+// A Distance is the number of preemption points a client must reach before the running goroutine is preempted.
 type Distance struct {
-	Points int // 1 is the next point that counts, and 0 means no preemption
-	// Sync counts only the points before a goroutine takes a lock, waits, or uses a channel or an atomic variable.
-	// Otherwise only the others count, such as the entries of functions.
+	Points int // 1 means the next eligible point; 0 means no preemption
+	// Sync selects which points are eligible. If true, only synchronization points count: locking, waiting, channel
+	// operations and atomic operations. If false, only the remaining points count, such as function entries.
 	Sync bool
 }
 
 // An InputKind is the type of an [Input].
 type InputKind uint8
 
-// The kinds of inputs, each with the fields that it sets.
+// Input kinds. Each comment lists the Input fields that are set.
 const (
 	Acquire  InputKind = iota + 1 // Op, Key, Wait, Lease, Deadline: a caller requests a lock
 	Release                       // Op, Grant, Key, Token: a caller releases a grant
-	Cancel                        // Op: a caller cancels a call, which may have returned already
-	Shutdown                      // Op: the client is closed; the first such call returns trace.Closed
+	Cancel                        // Op: a caller cancels a call, which may have already returned
+	Shutdown                      // Op: a caller closes the client; the first such call returns trace.Closed
 	Opened                        // Conn: the dial succeeded
-	Received                      // Conn, Data: bytes arrived, perhaps after the client's Close
-	Wrote                         // Conn, N, Failed: the write in flight ended, even if Conn was closed meanwhile
-	Ended                         // Conn, Failed: the connection is gone, or the dial failed; the last input for Conn
-	Tick                          // Jump: the Deadline has passed, or the wall clock has jumped
+	Received                      // Conn, Data: bytes arrived, possibly after the client closed Conn
+	Wrote                         // Conn, N, Failed: the pending write finished, even if Conn has since closed
+	Ended                         // Conn, Failed: the connection ended or the dial failed; always Conn's last input
+	Tick                          // Jump: the Deadline passed or the wall clock jumped
 )
 
-// An Input is one event for a client.
+// An Input is an event delivered to a client.
 type Input struct {
 	Kind     InputKind
 	Failed   bool       // the write returned an error, the dial was refused, or the connection was reset
 	Op       trace.OpID // identifies the call until it returns
-	Grant    trace.OpID // the acquire whose latest grant is released
+	Grant    trace.OpID // the acquire whose most recent grant is being released
 	Conn     trace.ConnID
 	Key      string
 	Token    uint64     // fencing token
 	Wait     uint32     // milliseconds
 	Lease    uint32     // milliseconds
 	Deadline trace.Time // the caller's own deadline on the client's clock, or 0
-	Jump     trace.Time // how far the wall clock has jumped; negative means backwards
+	Jump     trace.Time // how far the wall clock jumped; negative means backward
 	Data     []byte     // read-only, and valid only during the Step
-	N        int        // bytes that the transport accepted; if Ended comes instead of Wrote, all may have been
+	N        int        // bytes the transport accepted; if Ended arrives instead of Wrote, it may have accepted all
 
-	// Only a client with [Adapter.Guest] needs the following.
+	// The remaining fields apply only to clients that set [Adapter.Guest].
 
-	// Cancelled says of an Acquire or a Release that its context is done before the call. If it also has a
-	// Deadline, then that has passed, and is the reason.
+	// Cancelled indicates that the context of an Acquire or Release is already done when the call starts. If Deadline
+	// is also set, the context is done because the deadline passed.
 	Cancelled bool
-	// Last says of Received that the node has closed the connection, and that no more bytes will arrive.
+	// Last is set on a Received input if the node closed the connection and no more bytes will arrive.
 	Last bool
-	// Rested says of a Tick that there has been no call and no fault for longer than any timeout, wait or lease.
+	// Idle is set on a Tick if there have been no calls or faults for longer than any timeout, wait or lease.
 	Rested bool
 }
 
 // An EffectKind is the type of an [Effect].
 type EffectKind uint8
 
-// The kinds of effects, each with the fields that it sets.
+// Effect kinds. Each comment lists the Effect fields that are set.
 const (
-	Dial   EffectKind = iota + 1 // Conn, Addr: connect; the client numbers its connections in rising order
+	Dial   EffectKind = iota + 1 // Conn, Addr: connect; the client assigns increasing connection IDs
 	Write                        // Conn, Data: write any part of the stream; at most one write per Conn is in flight
 	Close                        // Conn, Reason: close a connection or abandon a dial, at most once and before Ended
 	Return                       // Op, Outcome, Token, and the optional details: a call returns
-	Read                         // Conn: a thread reads what has arrived while another is preempted; see Setup.Reserve
+	Read                         // Conn: one thread reads data while another is preempted; see Setup.Reserve
 )
 
-// An Effect is one action of a client.
+// An Effect is an action taken by a client.
 type Effect struct {
 	Kind EffectKind
-	// HalfClose says that a Close stands for shutdown(SHUT_WR). It changes only the text of the event.
+	// HalfClose indicates that a Close represents shutdown(SHUT_WR). It affects only how the event is displayed.
 	HalfClose bool
 
 	Outcome trace.Outcome
 	Op      trace.OpID
 	Conn    trace.ConnID
-	Addr    string // a dial to an address that is not configured fails
+	Addr    string // dialing an address that is not in Setup.Addrs fails
 	Token   uint64 // fencing token, if Granted
 	Data    []byte // must stay unchanged until Wrote or Ended
 
-	// Optional details of a Close or a Return. The invariants require all but Reason to be true.
+	// Optional details for a Close or Return. If set, all except Reason are checked for accuracy.
 	Reason trace.Reason
 	Cause  trace.Cause
-	Tries  uint8      // how many times a release was sent; if that is above 1, NotFound needs trace.CauseResent
-	Lease  uint32     // the lease that the client reports for a grant, in milliseconds
-	Valid  trace.Time // for how much longer the client says that the grant is valid, on its clock; 0 if it does not say
+	Tries  uint8      // how many times a release was sent; if more than once, NotFound requires trace.CauseResent
+	Lease  uint32     // the grant's lease as reported by the client, in milliseconds
+	Valid  trace.Time // the grant's remaining validity as reported by the client, on its clock; 0 if not reported
 }

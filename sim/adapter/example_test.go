@@ -9,7 +9,7 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// optimist is a client that grants every lock without asking the server.
+// optimist is a buggy client that grants every lock without asking the server.
 type optimist struct{}
 
 func (optimist) Start(trace.Time, *adapter.Setup) error { return nil }

@@ -6,16 +6,16 @@ import (
 	"ticketing/model/trace"
 )
 
-// The IDs of properties whose violations any client may report.
+// Property IDs that any client may use when reporting a violation.
 const (
 	PropertyPanic     = "panic"
-	PropertyInterface = "client-interface" // the client breaks the rules of the interface [Client]
+	PropertyInterface = "client-interface" // the client violates the requirements of [Client]
 	PropertyHang      = "hang"
-	PropertySlotLeak  = "slot-leak"        // a slot of a table is neither in use nor free
-	PropertyCloseLeak = "close-leak"       // something is left after Shutdown
+	PropertySlotLeak  = "slot-leak"        // a table slot is neither in use nor free
+	PropertyCloseLeak = "close-leak"       // a resource is still in use after Shutdown
 	PropertyLeak      = "leak"             // goroutines or sockets pile up during a run
 	PropertyIOLoop    = "client-io-loop"   // the I/O loop breaks its contract with the core
-	PropertyReports   = "client-reports"   // a caller does not get what the core decided
+	PropertyReports   = "client-reports"   // a caller's result differs from the core's
 	PropertyRedaction = "client-redaction" // the secret appears in a log or an error
 
 	PropertyDeterminism = "client-determinism" // the same inputs lead to different effects
@@ -26,29 +26,30 @@ func InterfaceViolation(text string) *trace.Failure {
 	return &trace.Failure{Property: PropertyInterface, Site: strconv.Quote(text), Notes: []string{text}}
 }
 
-// A SelfChecker is a Client that checks its own internals, for example its tables for leaks.
+// A SelfChecker is a Client that checks its own internals, for example by looking for leaked table slots.
 type SelfChecker interface {
-	// Findings returns the failures that the latest Start or Step found, even if that call failed. The simulator adds
-	// the time and the step, and ignores repeats. Unlike an error from Step, a finding does not end the run.
+	// Findings returns the failures detected by the latest Start or Step, even if that call failed. The simulator fills
+	// in the time and step number and ignores duplicates. Unlike an error from Step, a finding does not end the run.
 	Findings() []*trace.Failure
 }
 
-// A Logger is a Client that has a log, such as what it prints. Reports show the log, and no check or hash sees it.
+// A Logger is a Client that keeps a log, such as its console output. The log appears in reports but does not affect
+// checks or hashes.
 type Logger interface {
-	// TakeLog returns the lines since the last call. They must be printable, and bounded in number and length. The
-	// simulator asks after every Start and Step, even one that has failed.
+	// TakeLog returns the lines logged since the last call. They must be printable and bounded in number and length.
+	// The simulator calls TakeLog after every Start and Step, including those that fail.
 	TakeLog() []string
 }
 
 // A StackDumper is a Client that can show what its goroutines are doing.
 type StackDumper interface {
-	// Stacks returns their stack traces as printable lines, or nil if the client has crashed. The simulator asks only
-	// when a run is over, so the call may disturb the client.
+	// Stacks returns the goroutines' stack traces as printable lines, or nil if the client crashed. It is called only
+	// after a run ends, so it is free to change the client's state.
 	Stacks() []string
 }
 
-// An Inspector is a Client that can show its orphans in a trace.
+// An Inspector is a Client that can list its orphaned grants for display in a trace.
 type Inspector interface {
-	// Orphans yields the grants that the client is about to release because no caller has them.
+	// Orphans yields the grants the client is about to release because no caller received them.
 	Orphans(yield func(key string, token uint64))
 }

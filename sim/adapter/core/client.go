@@ -10,7 +10,8 @@ import (
 	"ticketing/sim/engine/state"
 )
 
-// A Client is one core in a simulation. It implements [adapter.Client] and all its optional interfaces.
+// A Client runs one [demux.Core] in a simulation. It implements [adapter.Client], [adapter.Attributor],
+// [adapter.Cloner], [adapter.SelfChecker] and [adapter.Inspector].
 type Client struct {
 	newCore func(demux.Options) (demux.Core, error) `state:"own"`
 	core    demux.Core
@@ -85,8 +86,8 @@ func (c *Client) addFinding(f *trace.Failure) {
 	}
 }
 
-// checkComplete requires the details that a core owes with a result. The invariants check only those that are there,
-// because other clients may leave them out.
+// checkComplete verifies that a result includes the details a core must provide. The invariants do not catch a missing
+// detail, because the details are optional for other clients.
 func checkComplete(e *adapter.Effect) *trace.Failure {
 	switch {
 	case e.Outcome == trace.Granted && e.Lease == 0:
@@ -100,8 +101,8 @@ func checkComplete(e *adapter.Effect) *trace.Failure {
 // leakCheckInterval is the number of steps between checks for leaked slots. One check costs as much as a few steps.
 const leakCheckInterval = 16
 
-// checkLeaks looks for leaked slots now and then, after Close, and in every step of a scope. A leak has no other
-// symptom until memory runs out.
+// checkLeaks checks for leaked table slots, which would otherwise go unnoticed until memory runs out. It checks
+// periodically and after Close, or on every step under the model checker.
 func (c *Client) checkLeaks() *trace.Failure {
 	closed := len(c.effects) > 0 && c.effects[len(c.effects)-1].Outcome == trace.Closed
 	if !closed && !c.setup.Scope && c.steps%leakCheckInterval != 0 {
@@ -111,9 +112,9 @@ func (c *Client) checkLeaks() *trace.Failure {
 	if !ok || core.Leaks() == 0 {
 		return nil
 	}
-	note := fmt.Sprintf("client %d has leaked %d slots of its tables", c.setup.Index, core.Leaks())
+	note := fmt.Sprintf("client %d leaked %d table slots", c.setup.Index, core.Leaks())
 	if !c.setup.Scope {
-		note += fmt.Sprintf(", in this step or an earlier one: they are counted only after every %d of its inputs",
+		note += fmt.Sprintf(" in this step or an earlier one (slots are counted only every %d inputs)",
 			leakCheckInterval)
 	}
 	return &trace.Failure{Property: adapter.PropertySlotLeak, Notes: []string{note}}
@@ -122,7 +123,7 @@ func (c *Client) checkLeaks() *trace.Failure {
 // Findings implements [adapter.SelfChecker].
 func (c *Client) Findings() []*trace.Failure { return c.findings }
 
-// translate converts effects of the core, reusing the memory of buf.
+// translate converts the core's effects to simulator effects, reusing buf.
 func (c *Client) translate(buf []adapter.Effect, effects []demux.Effect) []adapter.Effect {
 	buf = state.Resize(buf, len(effects))
 	for i := range effects {
@@ -151,7 +152,7 @@ func (c *Client) translate(buf []adapter.Effect, effects []demux.Effect) []adapt
 	return buf
 }
 
-// addr returns the configured address with index i. A faulty core may name any index.
+// addr returns the ith configured address. It tolerates an out-of-range index, which a buggy core may produce.
 func (c *Client) addr(i int) string {
 	if i < 0 || i >= len(c.setup.Addrs) {
 		return fmt.Sprint("address ", i)
@@ -159,7 +160,7 @@ func (c *Client) addr(i int) string {
 	return c.setup.Addrs[i]
 }
 
-// traceOp converts an operation ID of the core to that of the trace.
+// traceOp converts a core operation ID to a trace operation ID.
 func (c *Client) traceOp(op demux.OpID) trace.OpID { return trace.OpID(op >> c.setup.OpShift) }
 
 // Deadline implements [adapter.Client].
@@ -185,7 +186,7 @@ func (c *Client) AppendState(now trace.Time, dst []byte) []byte {
 	return c.core.AppendState(demux.Time(now), dst)
 }
 
-// SetProbes makes the core count its coverage probes in counts, which may be nil. CopyFrom keeps the setting.
+// SetProbes directs the core's coverage probes to counts, which may be nil. CopyFrom does not change this setting.
 func (c *Client) SetProbes(counts *probe.Counts) {
 	c.probes = counts
 	counts.Attach(c.core)

@@ -6,11 +6,10 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// This file translates between the enumerations of the core and those of the simulator. No switch has a default, so
-// that the linter reports a constant without a translation. Any other number, which only a faulty core can produce,
-// becomes the zero value.
+// This file converts between the core's enums and the simulator's. The switches have no default case so that the linter
+// flags any missing constant. Out-of-range values, which only a buggy core can produce, map to zero.
 
-// inputKindOf returns the core's name for a kind of input.
+// inputKindOf converts a simulator input kind to the core's equivalent.
 func inputKindOf(k adapter.InputKind) demux.InputKind {
 	switch k {
 	case adapter.Acquire:
@@ -35,7 +34,7 @@ func inputKindOf(k adapter.InputKind) demux.InputKind {
 	return demux.InputNone
 }
 
-// effectKindOf returns the simulator's name for a kind of effect.
+// effectKindOf converts a core effect kind to the simulator's equivalent.
 func effectKindOf(k demux.EffectKind) adapter.EffectKind {
 	switch k {
 	case demux.EffectDial:
@@ -51,7 +50,7 @@ func effectKindOf(k demux.EffectKind) adapter.EffectKind {
 	return 0
 }
 
-// OutcomeOf returns the outcome with which a trace records an outcome of the core.
+// OutcomeOf converts a core outcome to its trace equivalent.
 func OutcomeOf(o demux.Outcome) trace.Outcome {
 	switch o {
 	case demux.Granted:
@@ -75,7 +74,7 @@ func OutcomeOf(o demux.Outcome) trace.Outcome {
 	return trace.OutcomeNone
 }
 
-// causeOf returns the cause with which a trace records why a request was not sent.
+// causeOf converts the core's cause for an unsent request to its trace equivalent.
 func causeOf(c demux.Cause) trace.Cause {
 	switch c {
 	case demux.CauseFull:
@@ -93,7 +92,7 @@ func causeOf(c demux.Cause) trace.Cause {
 	return trace.CauseNone
 }
 
-// reasonOf returns the reason with which a trace records why a connection was closed.
+// reasonOf converts the core's reason for closing a connection to its trace equivalent.
 func reasonOf(r demux.Reason) trace.Reason {
 	switch r {
 	case demux.ReasonMoved:

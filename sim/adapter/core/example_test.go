@@ -9,7 +9,7 @@ import (
 	"ticketing/sim/adapter/core"
 )
 
-// This core reports Busy where the server said that the wait timed out.
+// This example tests a buggy core that reports Busy when the server replies that the wait timed out.
 func ExampleNew() {
 	runner := sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
 	for seed := range uint64(100) {

@@ -16,22 +16,22 @@ import (
 )
 
 const (
-	hashedMax = 1 << 30 // bytes of one file that enter the hash
-	walkedMax = 100_000 // entries of one class folder that are looked at
+	hashedMax = 1 << 30 // maximum bytes hashed per file
+	walkedMax = 100_000 // maximum entries visited per Java class directory
 )
 
-// codePath matches a path at the end of a line, if it names a file with code. Other files, such as caches, logs and
-// those of procfs, may change from run to run.
+// codePath matches the path of a code file at the end of a line. It excludes files that may change between runs, such
+// as caches, logs and procfs entries.
 var codePath = regexp.MustCompile(`(?m)/.*\.(class|jar|dll|[cm]?[jt]s|json|node|wasm|rb|py|zip|so[.\d]*)$`)
 
-// A codeFile is a file with code of a driver, as it was when the build was identified.
+// A codeFile records the state of one of a driver's code files when the build hash was computed.
 type codeFile struct {
 	path string
 	info fs.FileInfo
 	sum  string
 }
 
-// hasChanged reports whether the file has other contents by now.
+// hasChanged reports whether the file's contents have changed since it was hashed.
 func (f *codeFile) hasChanged() bool {
 	info, err := os.Stat(f.path)
 	if err == nil && info.Size() == f.info.Size() && info.ModTime().Equal(f.info.ModTime()) {
@@ -40,9 +40,9 @@ func (f *codeFile) hasChanged() bool {
 	return hashFile(f.path) != f.sum
 }
 
-// identify returns a hash of the code of a running driver, which is never 0, and the files that must stay as they are
-// for that to hold. It goes by content, so that their location does not matter. used has the paths that the driver has
-// reported so far. What cannot be read is left out.
+// identify returns a nonzero hash of a running driver's code, along with the files that must remain unchanged for the
+// hash to stay valid. The hash depends on the files' contents, not their locations. used lists the paths the driver has
+// accessed so far. Unreadable files are ignored.
 func identify(command, ready string, pid int, used []string) (build uint64, code []codeFile) {
 	proc := fmt.Sprintf("/proc/%d/", pid)
 	workDir, _ := os.Readlink(proc + "cwd")
@@ -54,18 +54,19 @@ func identify(command, ready string, pid int, used []string) (build uint64, code
 	}
 
 	executable, _ := os.Readlink(proc + "exe")
-	mapped, _ := os.ReadFile(proc + "maps") // It names the shared libraries.
+	mapped, _ := os.ReadFile(proc + "maps") // lists the loaded shared libraries
 	files := append(codePath.FindAllString(string(mapped), -1), executable)
 	for _, path := range asSet(used) {
 		files = append(files, codeAt(resolve(path))...)
 	}
 	for _, word := range strings.Fields(command) {
-		if slices.Contains(used, word) { // such as a script that starts the driver
+		if slices.Contains(used, word) { // for example, a script that starts the driver
 			files = append(files, word)
 		}
 	}
 
-	// An argument that the driver has not read is no code yet. It may be a log, which changes all the time.
+	// If an argument names a file the driver has not read, hash the file but do not watch it for changes. It may be a
+	// log, which changes constantly.
 	var sums []string
 	cmdline, _ := os.ReadFile(proc + "cmdline")
 	for _, arg := range strings.Split(string(cmdline), "\x00")[1:] {
@@ -82,15 +83,18 @@ func identify(command, ready string, pid int, used []string) (build uint64, code
 			code, sums = append(code, f), append(sums, f.sum)
 		}
 	}
-	// Neither the order of the files matters, nor how often and by which name they were used.
+	// Hash the checksums as a set, so that file order, duplicates and file names do not matter.
 	return cache.Key(fmt.Append(nil, ready, asSet(sums))) | 1, code
 }
 
 func asSet(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
 
-// codeAt returns the files with code that a driver depends on if it has used path. Java and .NET load code only when
-// they need it, so this is every class below a folder, every archive that the manifest of an archive names, and every
-// assembly beside an assembly.
+// codeAt returns the code files a driver depends on, given that it accessed path. Java and .NET load code lazily, so
+// the result also includes files that may be loaded later:
+//
+//   - for a directory, every class file under it
+//   - for a JAR, every archive listed in its manifest
+//   - for an assembly, every assembly in the same directory
 func codeAt(path string) (files []string) {
 	if filepath.Ext(path) == ".dll" {
 		files, _ = filepath.Glob(filepath.Dir(path) + "/*.dll")
@@ -113,7 +117,7 @@ func codeAt(path string) (files []string) {
 
 var classPathLine = regexp.MustCompile(`(?m)^Class-Path:(.*)$`)
 
-// classPath returns the files in the attribute Class-Path of a Java archive.
+// classPath returns the files listed in a JAR's Class-Path attribute.
 func classPath(jar string) (files []string) {
 	archive, err := zip.OpenReader(jar)
 	if err != nil {
@@ -130,7 +134,7 @@ func classPath(jar string) (files []string) {
 	return files
 }
 
-// hashFile returns the hash of a file. One that is not regular or cannot be read counts as empty.
+// hashFile returns the hash of a file's contents. Unreadable and non-regular files are treated as empty.
 func hashFile(name string) string {
 	h := sha256.New()
 	if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {

@@ -9,13 +9,13 @@ import (
 	"ticketing/sim/adapter/process/internal/lines"
 )
 
-// calls numbers the calls of one process. Unlike the simulator's operation IDs, the numbers are never reused.
+// calls assigns numbers to one process's calls. Unlike the simulator's operation IDs, these numbers are never reused.
 type calls struct {
 	last    uint64
 	open    []call
-	openMax int                   // the most that were open at once
-	latest  map[trace.OpID]uint64 // the latest call with this ID, which may have returned
-	granted map[trace.OpID]uint64 // the latest acquire with this ID that was granted
+	openMax int                   // peak number of concurrent calls
+	latest  map[trace.OpID]uint64 // number of the latest call with each ID, even if it has returned
+	granted map[trace.OpID]uint64 // number of the latest granted acquire with each ID
 }
 
 type call struct {
@@ -28,7 +28,7 @@ func newCalls() calls {
 	return calls{latest: map[trace.OpID]uint64{}, granted: map[trace.OpID]uint64{}}
 }
 
-// begin opens an acquire or a release, and returns its number.
+// begin records the start of an acquire or release and returns its call number.
 func (cs *calls) begin(in *adapter.Input) uint64 {
 	cs.last++
 	cs.latest[in.Op] = cs.last
@@ -37,8 +37,9 @@ func (cs *calls) begin(in *adapter.Input) uint64 {
 	return cs.last
 }
 
-// end closes a call. It returns an error if no open call can return r. That is a [*trace.Failure] if r reports a reply
-// to the other kind of call, since the client has then probably taken one that is not its own.
+// end completes a call. It returns an error if r is not a valid result for an open call. If an acquire returns a
+// release's reply or vice versa, the error is a [*trace.Failure], because the client probably matched a reply to the
+// wrong call.
 func (cs *calls) end(r lines.Return) (adapter.Effect, error) {
 	i := slices.IndexFunc(cs.open, func(c call) bool { return c.number == r.Op })
 	if i < 0 {

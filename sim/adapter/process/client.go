@@ -11,7 +11,7 @@ import (
 	"ticketing/sim/adapter/process/internal/lines"
 )
 
-// A driver may sleep before it is ready: this long in virtual time, and this often.
+// Limits on how long, in virtual time, and how many times a driver may sleep before it is ready.
 const (
 	readyTimeout  = time.Minute
 	readyTicksMax = 1000
@@ -21,13 +21,13 @@ const (
 type client struct {
 	driver *driver
 	child  *child.Process // nil before Start and after Close
-	traits trace.Traits   // as the child announced them
-	addrs  int            // how many it was given
+	traits trace.Traits   // as announced by the child
+	addrs  int            // number of node addresses given to the child
 	calls  calls
 	log    driverLog
 
-	origin   trace.Time // the reading of the client's clock at which the child's clock was 0
-	started  trace.Time // its reading at Start
+	origin   trace.Time // time on the client's clock when the child's clock was 0
+	started  trace.Time // time on the client's clock at Start
 	starting bool       // the effects of Start have not been returned yet
 	effects  []adapter.Effect
 }
@@ -35,11 +35,11 @@ type client struct {
 // Start implements [adapter.Client].
 func (c *client) Start(now trace.Time, s *adapter.Setup) error {
 	ready, err := c.launch(now, s)
-	if err := cmp.Or(c.driver.checkUnchanged(), err); err != nil { // A change may also be why it does not start.
+	if err := cmp.Or(c.driver.checkUnchanged(), err); err != nil { // a code change may explain a failed launch
 		return err
 	}
 	if ready != c.driver.ready {
-		return fmt.Errorf("the driver announced %.200q and now %.200q; do not change it while it is tested",
+		return fmt.Errorf("the driver first announced %.200q but now announces %.200q; do not modify it during a test",
 			c.driver.ready, ready)
 	}
 	c.addrs = len(s.Addrs)
@@ -48,7 +48,7 @@ func (c *client) Start(now trace.Time, s *adapter.Setup) error {
 	return err
 }
 
-// launch replaces the child with a new one, and returns its "ready" line. That takes no time on the client's clock.
+// launch replaces the child with a new process and returns its "ready" line. The client's clock does not advance.
 func (c *client) launch(now trace.Time, s *adapter.Setup) (ready string, err error) {
 	c.Close()
 	*c = client{driver: c.driver, calls: newCalls(), origin: now, started: now}
@@ -71,10 +71,10 @@ func (c *client) launch(now trace.Time, s *adapter.Setup) (ready string, err err
 		out, err = c.child.Step(wake, &adapter.Input{Kind: adapter.Tick})
 	}
 	c.log.addStep(out)
-	return "", fmt.Errorf("the driver does not start: %w", c.log.quoteIn(withRemedy(err)))
+	return "", fmt.Errorf("the driver failed to start: %w", c.log.quoteIn(withRemedy(err)))
 }
 
-// checkGreeting returns an error unless the driver's protocol starts with one "ready" line.
+// checkGreeting returns an error unless the driver's initial protocol output is exactly one "ready" line.
 func (c *client) checkGreeting(printed []string) (err error) {
 	c.traits, err = lines.ParseReady(printed[0])
 	if err == nil && len(printed) > 1 {
@@ -96,7 +96,7 @@ func (c *client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 	return c.effects, err
 }
 
-// deliver passes an input to the child, at the given reading of the child's clock.
+// deliver passes an input to the child. now is the time on the child's clock.
 func (c *client) deliver(now trace.Time, in *adapter.Input) (child.Output, error) {
 	switch in.Kind {
 	case adapter.Acquire:
@@ -110,7 +110,7 @@ func (c *client) deliver(now trace.Time, in *adapter.Input) (child.Output, error
 	return c.child.Step(now, in)
 }
 
-// collect appends what the child has done to c.effects: first its I/O, and then the returns.
+// collect appends the child's effects to c.effects, with network I/O first and call results last.
 func (c *client) collect(out child.Output, err error) error {
 	protocol := c.log.addStep(out)
 	if err != nil {
@@ -136,7 +136,7 @@ func (c *client) collect(out child.Output, err error) error {
 
 // Deadline implements [adapter.Client].
 func (c *client) Deadline() trace.Time {
-	const horizon = 100 * 365 * 24 * time.Hour // a later timer stands for "never", and could overflow
+	const horizon = 100 * 365 * 24 * time.Hour // treat later timers as "never" to avoid overflow
 	switch {
 	case c.starting:
 		return c.started
@@ -146,7 +146,7 @@ func (c *client) Deadline() trace.Time {
 	return c.origin + c.child.Deadline()
 }
 
-// Findings implements [adapter.SelfChecker]. Of all that a process can leak, only its sockets are visible.
+// Findings implements [adapter.SelfChecker]. Socket leaks are the only leaks visible from outside the process.
 func (c *client) Findings() []*trace.Failure {
 	if c.child == nil {
 		return nil
@@ -157,7 +157,7 @@ func (c *client) Findings() []*trace.Failure {
 	return nil
 }
 
-// Close ends the child. The client can be started again.
+// Close kills the child process. The client can be restarted afterward.
 func (c *client) Close() error {
 	p := c.child
 	if p == nil {

@@ -12,12 +12,12 @@ import (
 	"ticketing/sim/adapter/process/internal/lines"
 )
 
-var errNotReady = errors.New(`the driver waits without being ready; ` +
+var errNotReady = errors.New(`the driver did not announce that it is ready; ` +
 	`print "ready wire=0.3" or "ready wire=0.4" first, and flush stdout after every line`)
 
 const orLive = ", or test in real time with 'ticketsim live --driver'"
 
-// remedies says what a user can do about the errors of package child.
+// remedies maps errors from package child to advice for the user.
 var remedies = []struct {
 	err  error
 	text string
@@ -27,13 +27,13 @@ var remedies = []struct {
 	{child.ErrNoPreload, "link it dynamically with glibc and keep LD_PRELOAD set (for Go, use --client)" + orLive},
 	{child.ErrBlocked, "start it outside a pipeline, and wait only for stdin, sockets, timers and other threads " +
 		"(for Go, use --client)" + orLive},
-	{child.ErrExited, "check that the command exists, is built, and reads stdin to its end"},
-	{child.ErrKilled, "if memory is short, lower --jobs"},
+	{child.ErrExited, "check that the command exists, is built, and reads stdin until EOF"},
+	{child.ErrKilled, "if the machine is low on memory, reduce --jobs"},
 	{child.ErrSpin, `block on stdin after printing "ready"`},
 	{child.ErrFlood, `print less before "ready"`},
 }
 
-// withRemedy adds the remedy to an error of package child, and what the compiler has printed.
+// withRemedy annotates an error from package child with advice for the user and any compiler output.
 func withRemedy(err error) error {
 	var compiler driverLog
 	if e, ok := errors.AsType[*child.Error](err); ok {
@@ -47,7 +47,8 @@ func withRemedy(err error) error {
 	return compiler.quoteIn(err)
 }
 
-// stepError converts an error of a driver that was ready. It returns a [*trace.Failure] if the client is at fault.
+// stepError translates an error that occurred after the driver became ready. It returns a [*trace.Failure] if the
+// client is at fault.
 func (c *client) stepError(err error) error {
 	e, ok := errors.AsType[*child.Error](err)
 	if !ok {
@@ -64,10 +65,11 @@ func (c *client) stepError(err error) error {
 	return c.log.quoteIn(withRemedy(err))
 }
 
-// errorName matches the start of a text, as far as it is unlikely to vary with the seed.
+// errorName matches the name at the start of an error message. Unlike the rest of the message, the name is unlikely to
+// vary with the seed.
 var errorName = regexp.MustCompile(`^[A-Za-z_.]{0,60}`)
 
-// callCrashed returns the failure for a call that has crashed.
+// callCrashed returns the failure to report for a crashed call.
 func (c *client) callCrashed(r lines.Return) *trace.Failure {
 	why := "a call crashed: " + clientlog.Printable(r.Text)
 	return c.log.failure(adapter.PropertyPanic, errorName.FindString(r.Text), why)

@@ -16,29 +16,29 @@ import (
 	"ticketing/sim/adapter/process/internal/lines"
 )
 
-// ErrCrashed means that the client of a [Live] driver has crashed.
+// ErrCrashed indicates that the client behind a [Live] driver crashed.
 var ErrCrashed = errors.New("the client crashed")
 
 const (
 	liveReadyTimeout = 20 * time.Second // how long a driver may take to print "ready", or to read a line
-	liveOverrun      = 5 * time.Second  // how much longer than its wait a caller waits for a call
+	liveOverrun      = 5 * time.Second  // how long a call may run beyond its requested wait
 )
 
-// A Live is a driver that runs in real time, on the real network. It needs no preloaded library, so it works on every
-// system. It is safe for concurrent use.
+// A Live is a driver that runs in real time on the real network. It does not use the preload library, so it works on
+// any operating system. It is safe for concurrent use.
 type Live struct {
-	Traits trace.Traits // as the driver announced them
+	Traits trace.Traits // as announced by the driver
 
 	stdin  io.Writer
 	stderr clientlog.Tail
-	ended  context.Context // its cause is the first failure, or context.Canceled after Close
+	ended  context.Context // cancelled with the first failure, or with context.Canceled by Close
 	end    context.CancelCauseFunc
-	reap   func() // kills the driver and waits for it; may be called again
+	reap   func() // kills the driver and waits for it to exit; idempotent
 
 	mu     sync.Mutex
 	last   uint64
 	open   map[uint64]liveCall
-	logged clientlog.Tail // the lines of stdout that are not part of the protocol
+	logged clientlog.Tail // stdout lines that are not protocol messages
 }
 
 type liveCall struct {
@@ -46,14 +46,14 @@ type liveCall struct {
 	returned  chan lines.Return
 }
 
-// StartLive starts a driver and waits until it is ready, or until ctx ends. command is as for [Open]. The caller must
-// call Connect once, and Close at the end.
+// StartLive starts a driver and waits until it is ready or ctx is done. command is interpreted as in [Open]. The caller
+// must call Connect once, and Close when finished.
 func StartLive(ctx context.Context, command string) (*Live, error) {
 	l := &Live{open: map[uint64]liveCall{}}
 	l.ended, l.end = context.WithCancelCause(context.Background())
 	stdout, err := l.launch(command)
 	if err != nil {
-		return nil, fmt.Errorf("the driver does not start: %w", err)
+		return nil, fmt.Errorf("the driver failed to start: %w", err)
 	}
 
 	ready := make(chan struct{})
@@ -91,11 +91,11 @@ func (l *Live) launch(command string) (stdout io.Reader, err error) {
 		stop()
 		cmd.Wait()
 	})
-	context.AfterFunc(l.ended, l.reap) // which unblocks reads and writes
+	context.AfterFunc(l.ended, l.reap) // killing the driver unblocks reads and writes
 	return stdout, nil
 }
 
-// read handles the driver's output, and returns why it has stopped doing so.
+// read processes the driver's output until the driver exits or fails, and returns the reason it stopped.
 func (l *Live) read(stdout io.Reader, ready chan<- struct{}) (err error) {
 	in := bufio.NewScanner(stdout)
 	if l.scan(in) {
@@ -113,14 +113,14 @@ func (l *Live) read(stdout io.Reader, ready chan<- struct{}) (err error) {
 
 	switch {
 	case in.Err() != nil:
-		return fmt.Errorf("cannot read a line of the driver: %w", in.Err())
+		return fmt.Errorf("cannot read the driver's output: %w", in.Err())
 	case worked:
 		return fmt.Errorf("%w: its driver exited", ErrCrashed)
 	}
 	return withRemedy(child.ErrExited)
 }
 
-// scan advances to the next line of the protocol, and reports whether there is one. It logs the lines before that.
+// scan advances to the next protocol line and reports whether it found one. It logs any lines it skips.
 func (l *Live) scan(in *bufio.Scanner) bool {
 	for in.Scan() {
 		if lines.IsProtocol(in.Text()) {
@@ -133,7 +133,7 @@ func (l *Live) scan(in *bufio.Scanner) bool {
 	return false
 }
 
-// finish passes a "ret" line to its call.
+// finish delivers a "ret" line to the call waiting for it.
 func (l *Live) finish(line string) error {
 	r, err := lines.ParseReturn(line)
 	if err != nil {
@@ -154,9 +154,10 @@ func (l *Live) finish(line string) error {
 	return nil
 }
 
-// send writes a line. Only a driver that has exited makes that fail, which read reports.
+// send writes a line to the driver. It ignores write errors: they occur only if the driver exited, and read reports the
+// exit.
 func (l *Live) send(line string) {
-	stuck := time.AfterFunc(liveReadyTimeout, func() { l.end(errors.New("the driver does not read its stdin")) })
+	stuck := time.AfterFunc(liveReadyTimeout, func() { l.end(errors.New("the driver is not reading its stdin")) })
 	defer stuck.Stop()
 	io.WriteString(l.stdin, line+"\n")
 }
@@ -164,10 +165,10 @@ func (l *Live) send(line string) {
 // Connect creates the client. The secret and the addresses must not contain white space.
 func (l *Live) Connect(secret string, addrs []string) { l.send(lines.New(secret, addrs)) }
 
-// Acquire requests a lock. If ctx ends first, it cancels the call, provided that the client supports that.
+// Acquire requests a lock. If ctx is done first and the client supports cancellation, Acquire cancels the call.
 //
-// A call returns [trace.Failed] if the driver fails, or has not answered 5 seconds after the wait. That is not held
-// against the client, because real time proves nothing on a busy machine.
+// The outcome is [trace.Failed] if the driver fails or does not respond within wait plus 5 seconds. A late response is
+// not treated as a client bug, because it may just mean the machine is overloaded.
 func (l *Live) Acquire(ctx context.Context, key string, wait, lease time.Duration) lines.Return {
 	op, returned := l.begin(lines.Return.EndsAcquire)
 	l.send(lines.Acquire(op, key, wait, lease))
@@ -178,7 +179,7 @@ func (l *Live) Acquire(ctx context.Context, key string, wait, lease time.Duratio
 	return l.await(op, returned, wait)
 }
 
-// Release releases the grant of the acquire with the given Op. It fails like Acquire.
+// Release releases the grant returned by the acquire with the given Op. It handles failures as Acquire does.
 func (l *Live) Release(acquire uint64) lines.Return {
 	op, returned := l.begin(lines.Return.EndsRelease)
 	l.send(lines.Release(op, acquire))
@@ -201,7 +202,7 @@ func (l *Live) await(op uint64, returned <-chan lines.Return, wait time.Duration
 	case <-l.ended.Done():
 	case <-time.After(wait + liveOverrun):
 	}
-	return lines.Return{Op: op, Outcome: trace.Failed, Text: "without an answer from the driver"}
+	return lines.Return{Op: op, Outcome: trace.Failed, Text: "with no response from the driver"}
 }
 
 // OpenCalls returns the number of calls that the driver has not answered, including those that are overdue.
@@ -214,8 +215,8 @@ func (l *Live) OpenCalls() int {
 // Ended reports whether the driver has failed or was closed.
 func (l *Live) Ended() bool { return l.ended.Err() != nil }
 
-// Close kills the driver. If that has failed before, Close returns why, with the end of its log. The error wraps
-// [ErrCrashed] if the client is at fault rather than the driver.
+// Close kills the driver. If the driver had already failed, Close returns that error along with the tail of the log.
+// The error wraps [ErrCrashed] if the client, rather than the driver, is at fault.
 func (l *Live) Close() error {
 	l.end(nil)
 	l.reap()

@@ -11,15 +11,16 @@ import (
 	"ticketing/sim/adapter/process/internal/lines"
 )
 
-// javaNotice matches the line with which Java confirms the settings of the preload library.
+// javaNotice matches the notice Java prints when it picks up the options set by the preload library.
 var javaNotice = regexp.MustCompile(`Picked up JAVA_TOOL_OPTIONS: .*`)
 
-// A driverLog holds what a driver prints apart from its protocol.
+// A driverLog holds a driver's output, excluding protocol messages.
 type driverLog struct{ clientlog.Log }
 
-// addStep logs the output of a step, and returns the lines that belong to the protocol instead.
+// addStep returns the protocol lines in a step's output and logs the rest.
 //
-// Two pipes do not tell in which order they were written. Stdout goes first, so that a crash report is last.
+// The relative order of writes to stdout and stderr is unknown. Stdout is logged first so that any crash report comes
+// last.
 func (l *driverLog) addStep(out child.Output) (protocol []string) {
 	var logged strings.Builder
 	for _, line := range out.Lines {
@@ -33,7 +34,7 @@ func (l *driverLog) addStep(out child.Output) (protocol []string) {
 	return protocol
 }
 
-// quoteIn adds the end of the log to an error that keeps the driver from being tested.
+// quoteIn appends the tail of the log to err, an error that prevents the driver from being tested.
 func (l *driverLog) quoteIn(err error) error {
 	if summary := l.Summary(); len(summary) > 0 {
 		return fmt.Errorf("%w\nit printed: %s", err, strings.Join(summary, "\n"))
@@ -41,7 +42,7 @@ func (l *driverLog) quoteIn(err error) error {
 	return err
 }
 
-// failure returns a failure of the client whose notes are why and the end of the log.
+// failure returns a client failure whose notes contain the given explanation followed by the tail of the log.
 func (l *driverLog) failure(property, site, why string) *trace.Failure {
 	f := &trace.Failure{Property: property, Site: site, Notes: []string{why}, QuotesLog: true}
 	for _, line := range l.Summary() {

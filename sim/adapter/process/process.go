@@ -1,13 +1,14 @@
-// Package process runs a client in any language as a deterministic sim.Client.
+// Package process runs a client written in any language as a deterministic sim.Client. Call [Open] with the command
+// that starts the client's driver.
 //
-// A driver is a small program that reads calls on stdin and passes them to the client library; see package lines. Each
-// simulated client is one such process, and a new one after a simulated crash. A preloaded library gives it the clock,
-// the network, the random numbers and the thread schedule of the simulation. That needs Linux, glibc and a C compiler.
-// [Live] runs the same driver in real time instead, on any system.
+// A driver is a small program that reads calls from stdin and forwards them to the client library; see package lines.
+// Each simulated client is one driver process, which is restarted after a simulated crash. A preload library puts the
+// process's clock, network, random numbers and thread scheduling under the simulator's control. This requires Linux,
+// glibc and a C compiler. Alternatively, [Live] runs the same driver in real time on any operating system.
 //
-// A driver that does not start or breaks the line protocol cannot be tested, and the error says what to change. Once it
-// is ready, a crash, an endless loop or a flood of output is a failure of the client. Both quote the end of its log,
-// which is all that it prints apart from the line protocol.
+// If a driver fails to start or violates the line protocol, it cannot be tested, and the error explains how to fix it.
+// Once the driver is ready, a crash, an infinite loop or excessive output counts as a client failure. Both errors and
+// failures quote the tail of the driver's log, which holds all of its non-protocol output.
 package process
 
 import (
@@ -20,23 +21,29 @@ import (
 	"ticketing/sim/adapter/process/internal/child"
 )
 
-// A driver is a command that has become ready once. It is safe for concurrent use.
+// A driver describes a driver command that has started successfully at least once. It is safe for concurrent use.
 type driver struct {
 	command string
-	library string     // path of the preloaded library
-	ready   string     // the first line that it prints
-	code    []codeFile // the files from which its build was computed
+	library string     // path to the preload library
+	ready   string     // the driver's "ready" line
+	code    []codeFile // the files covered by the build hash
 
-	used func(path string) // see [child.Config]; nil once it has been ready
+	used func(path string) // see [child.Config]; nil after the first launch
 }
 
-// Open returns the adapter for a driver, which it starts once to learn its traits. command is a line for sh, which
-// runs in the working directory. The first call compiles the preloaded library into the user's cache.
+// Open returns the adapter for a driver, which it starts once to learn its traits. command is run by sh in the working
+// directory. The first call compiles the preload library into the user's cache.
 //
-// The Build of the adapter covers the "ready" line, the driver's executable and the script that starts it, the files
-// that its arguments name, the modules and shared libraries that it has loaded by then, and the classes and assemblies
-// that it may load later. A driver whose client library is in none of these should announce a hash of it with
-// build=WORD. Once its code has changed, the driver cannot be tested with this adapter any more.
+// The adapter's Build hash covers:
+//
+//   - the "ready" line
+//   - the driver's executable and any script that starts it
+//   - the files named by its arguments
+//   - the modules and shared libraries it loads before it is ready
+//   - the classes and assemblies it may load later
+//
+// If none of these contains the client library, the driver should announce the library's hash with build=WORD. If the
+// driver's code changes after Open, the adapter can no longer be used.
 func Open(ctx context.Context, command string) (*adapter.Adapter, error) {
 	library, err := child.Library(ctx)
 	if err != nil {
@@ -66,18 +73,18 @@ func Open(ctx context.Context, command string) (*adapter.Adapter, error) {
 	}, nil
 }
 
-// checkUnchanged returns an error if the code of the driver is no longer that of its build. Every run starts new
-// processes, so its result would be booked under a build that has not produced it.
+// checkUnchanged returns an error if the driver's code changed after it was hashed. Every run starts new processes, so
+// without this check, results from the new code would be attributed to the old build.
 func (d *driver) checkUnchanged() error {
 	for i := range d.code {
 		if f := &d.code[i]; f.hasChanged() {
-			return fmt.Errorf("%s has changed while the driver was tested; start again to test the new code", f.path)
+			return fmt.Errorf("%s changed while the driver was being tested; rerun to test the new code", f.path)
 		}
 	}
 	return nil
 }
 
-// shellArgv returns the program and the arguments that run the command of a driver.
+// shellArgv returns the argv that runs command in the system shell.
 func shellArgv(command string) []string {
 	if runtime.GOOS == "windows" {
 		return []string{"cmd", "/c", command}

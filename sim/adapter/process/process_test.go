@@ -78,7 +78,7 @@ func TestDriverMustNotChange(t *testing.T) {
 
 	for _, name := range []string{"run", "driver", "lib.rb"} {
 		write(name, "# edited\n")
-		require.ErrorContains(t, c.Start(0, &adapter.Setup{}), name+" has changed while the driver was tested")
+		require.ErrorContains(t, c.Start(0, &adapter.Setup{}), name+" changed while the driver was being tested")
 		write(name, "")
 		require.NoError(t, c.Start(0, &adapter.Setup{}), "only the time of the file, and the log, have changed")
 	}

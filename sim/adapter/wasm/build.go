@@ -18,12 +18,12 @@ import (
 	"ticketing/sim/adapter/internal/cache"
 )
 
-// Build compiles a guest and returns its adapter. pkg is [Full], or names a main package as the go command would in the
-// working directory. Build needs the go command, except for Full if the environment variable TICKETING_FULL_WASM names
-// the file that [Compile] has written for it.
+// Build compiles a guest and returns its adapter. pkg is either [Full] or a main package, which the go command resolves
+// from the working directory. Build requires the go command unless pkg is Full and the TICKETING_FULL_WASM environment
+// variable points to a file produced by [Compile].
 //
-// The first build of a guest takes many seconds. The most recently used results are kept in ticketing/wasm under
-// [os.UserCacheDir]. The compiled code stays in memory until the process exits, so reuse the adapter.
+// A guest's first build takes many seconds, so recent builds are cached in ticketing/wasm under [os.UserCacheDir].
+// Compiled code stays in memory until the process exits, so callers should reuse the adapter.
 func Build(ctx context.Context, pkg string) (*adapter.Adapter, error) {
 	if file := os.Getenv(fullEnv); pkg == Full && file != "" {
 		return Load(ctx, pkg, file)
@@ -35,7 +35,7 @@ func Build(ctx context.Context, pkg string) (*adapter.Adapter, error) {
 	return load(ctx, pkg, code, nil)
 }
 
-// compileCached returns the code of a guest. It keeps the output file, so that the go command need not link it again.
+// compileCached compiles a guest and returns its code. It caches the output file so the go command can skip relinking.
 func compileCached(ctx context.Context, pkg string) ([]byte, error) {
 	workDir, err := os.Getwd()
 	if err != nil {
@@ -51,7 +51,7 @@ func Compile(ctx context.Context, pkg, file string, goFlags ...string) error {
 	if err != nil {
 		return err
 	}
-	// Package guest links to functions of the runtime. The other flags make the code depend on the sources alone.
+	// -checklinkname=0 lets package guest link to runtime internals. The remaining flags make the build reproducible.
 	build := []string{"build", "-C", compileDir(ctx, pkg), "-buildmode=c-shared", "-ldflags=-checklinkname=0",
 		"-trimpath", "-race=false", "-cover=false", "-o", file}
 	_, err = runGo(ctx, pkg, slices.Concat(build, inliningFlags(), goFlags)...)
@@ -59,23 +59,24 @@ func Compile(ctx context.Context, pkg, file string, goFlags ...string) error {
 	case err == nil || ctx.Err() != nil:
 		return cmp.Or(ctx.Err(), err)
 	case pkg == Full:
-		return fmt.Errorf("client full needs Go and a working directory in a module that has %s: %w", fullPackage, err)
+		return fmt.Errorf("--client full needs Go and must run in a module that can import %s: %w", fullPackage, err)
 	}
 	return fmt.Errorf("cannot compile %s to WebAssembly: %w", pkg, err)
 }
 
-// compileDir returns the directory in which to compile pkg. The code names the main module, so [Full] would be another
-// build in each module that depends on this one. It is compiled in its own module instead, unless that is vendored.
+// compileDir returns the directory in which to compile pkg. [Full] is compiled from its own module unless that module
+// is vendored. Otherwise its build hash would differ in every dependent module, because the binary embeds the main
+// module's name.
 func compileDir(ctx context.Context, pkg string) string {
 	if pkg != Full {
 		return "."
 	}
-	dir, _ := runGo(ctx, pkg, "list", "-find", "-f", "{{.Module.Dir}}") // Compiling reports the same error.
+	dir, _ := runGo(ctx, pkg, "list", "-find", "-f", "{{.Module.Dir}}") // the build will report any error
 	return cmp.Or(strings.TrimSpace(string(dir)), ".")
 }
 
-// Sources returns the paths from which [Build] compiles pkg, apart from the standard library: the directory of each
-// package, the files that it embeds and their directories, and the go.mod of its module.
+// Sources returns the paths [Build] reads to compile pkg, excluding the standard library. For each package, these are
+// its directory, its embedded files and their directories, and its module's go.mod.
 func Sources(ctx context.Context, pkg string) ([]string, error) {
 	out, err := runGo(ctx, pkg, "list", "-deps", "-json=Dir,EmbedFiles,Module")
 	if err != nil {
@@ -87,7 +88,7 @@ func Sources(ctx context.Context, pkg string) ([]string, error) {
 		var p struct {
 			Dir        string
 			EmbedFiles []string
-			Module     *struct{ GoMod string } // nil in the standard library
+			Module     *struct{ GoMod string } // nil for standard library packages
 		}
 		if err := packages.Decode(&p); err != nil {
 			return nil, err
@@ -96,7 +97,7 @@ func Sources(ctx context.Context, pkg string) ([]string, error) {
 			continue
 		}
 		paths = append(paths, p.Dir)
-		if p.Module.GoMod != "" { // A vendored module has none.
+		if p.Module.GoMod != "" { // vendored modules have no go.mod
 			paths = append(paths, p.Module.GoMod)
 		}
 		for _, name := range p.EmbedFiles {
@@ -107,7 +108,8 @@ func Sources(ctx context.Context, pkg string) ([]string, error) {
 	return slices.Compact(slices.Sorted(slices.Values(paths))), nil
 }
 
-// runGo runs the go command with args on the guest pkg, and returns its output. The error is what it has printed.
+// runGo runs the go command with args on the guest package pkg and returns its stdout. On failure, the error contains
+// its stderr.
 func runGo(ctx context.Context, pkg string, args ...string) ([]byte, error) {
 	if pkg == Full {
 		pkg = fullPackage
@@ -126,7 +128,7 @@ func runGo(ctx context.Context, pkg string, args ...string) ([]byte, error) {
 	if err == nil || !strings.Contains(err.Error(), "build cache") {
 		return out, err
 	}
-	// The go command refuses to work without a cache of its own, which is usually in the user's home.
+	// The go command requires a build cache, which is normally under the home directory. Retry with a temporary one.
 	dir, tempErr := os.MkdirTemp("", "ticketing-go-build")
 	if tempErr != nil {
 		return nil, fmt.Errorf("%w; set GOCACHE to a writable directory", err)

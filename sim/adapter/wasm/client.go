@@ -18,7 +18,7 @@ type client struct {
 	tuned   bool     // the guest uses Setup.Tuning
 	machine *machine // nil before Start and after Close
 
-	origin   trace.Time // reading of the client's clock at Start
+	origin   trace.Time // time on the client's clock at Start
 	starting bool       // the effects of Start have not been returned yet
 	message  []byte
 }
@@ -75,12 +75,13 @@ func (c *client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 
 	relative := *in
 	if in.Deadline != 0 {
-		relative.Deadline = cmp.Or(in.Deadline-c.origin, -1) // it may lie before the start, and 0 would mean none
+		relative.Deadline = cmp.Or(in.Deadline-c.origin, -1) // avoid 0, which means no deadline; negative is fine
 	}
 	c.message = abi.AppendInput(c.message[:0], &relative)
 	err := m.step(c.message)
 
-	if in.Kind == adapter.Ended { // an overdue timer may have used the connection before the guest saw the input
+	// Drop effects on an ended connection. An overdue timer may have triggered them before the guest saw this input.
+	if in.Kind == adapter.Ended {
 		m.effects = slices.DeleteFunc(m.effects, func(e adapter.Effect) bool { return e.Conn == in.Conn })
 	}
 	return m.effects, err
@@ -88,7 +89,7 @@ func (c *client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 
 // Deadline implements [adapter.Client].
 func (c *client) Deadline() trace.Time {
-	const horizon = 100 * 365 * 24 * time.Hour // a later timer stands for "never", and could overflow
+	const horizon = 100 * 365 * 24 * time.Hour // treat later timers as "never" to avoid overflow
 	switch m := c.machine; {
 	case m == nil:
 		return trace.Never
@@ -111,13 +112,13 @@ func (c *client) Findings() []*trace.Failure {
 
 // TakeLog implements [adapter.Logger].
 func (c *client) TakeLog() []string {
-	if c.machine == nil { // Start has failed
+	if c.machine == nil { // Start failed
 		return nil
 	}
 	return c.machine.log.Take()
 }
 
-// Close frees the memory of the guest. The client can be started again.
+// Close frees the guest's memory. The client can be restarted afterward.
 func (c *client) Close() error {
 	m := c.machine
 	if m == nil {

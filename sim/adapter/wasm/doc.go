@@ -1,19 +1,20 @@
 // Package wasm runs a Go client, with its goroutines, timers and random numbers, as a deterministic sim.Client.
 //
-// [Build] compiles a main package that uses package guest to WebAssembly. There the Go runtime has one thread, never
-// preempts a goroutine by itself, and learns about the world only from the host:
+// [Build] takes a main package that uses package guest and compiles it to WebAssembly. Under WebAssembly, the Go
+// runtime is single-threaded, never preempts goroutines on its own, and receives all external input from the host:
 //
-//   - Each client process is an instance with its own clock, which stands still during a step. The step ends when the
-//     runtime would sleep, and the length of that sleep gives the client's deadline.
-//   - Random numbers come from the seed of the process.
-//   - The simulator draws at which function entry or synchronizing operation a goroutine is preempted, which is the
-//     fault client.switch, and whether it then yields or sleeps. It draws the same around each use of the network.
-//     Schedules are therefore recorded and shrunk. Data races are not found: use the race detector for those.
-//   - A process starts from a snapshot of the memory, so no run depends on an earlier one.
+//   - Each client process is an instance with its own clock, which is frozen during a step. The step ends when the
+//     runtime would sleep, and the sleep duration determines the client's deadline.
+//   - Random numbers are derived from the process's seed.
+//   - The simulator randomly preempts goroutines at function entries and synchronization operations (the client.switch
+//     fault) and around every network operation. A preempted goroutine either yields or sleeps. Because the simulator
+//     makes these choices, schedules can be recorded and shrunk. Data races are not detected; use the race detector to
+//     find them.
+//   - Each process starts from a memory snapshot, so runs are independent of each other.
 //
-// A panic, an exit, a deadlock, an endless loop, or growing by more than 128 MiB is a failure of the client. So is
-// printing more than 16 MiB in one step. What a guest prints is its log, and a failure quotes the end of that.
+// A client fails if it panics, exits, deadlocks, loops forever, grows its memory by more than 128 MiB, or prints more
+// than 16 MiB in one step. A guest's output goes to its log, and failures quote the tail of the log.
 //
-// A seed gives the same run only for the same compiled guest, which the Build field of the adapter identifies. Even an
-// edit that changes no behaviour can change the runs, for example by adding a point at which it can be preempted.
+// A seed reproduces a run only with the same compiled guest, identified by the adapter's Build field. Even an edit that
+// preserves behavior can change a run, for example by adding a preemption point.
 package wasm

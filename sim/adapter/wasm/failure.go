@@ -11,16 +11,16 @@ import (
 	"ticketing/sim/adapter/internal/clientlog"
 )
 
-// linesMax is how many lines of stack traces a hang or a leak quotes.
+// linesMax is the maximum number of stack trace lines in a hang or leak report.
 const linesMax = 40
 
-// errBusy aborts a step that does too much without blocking.
+// errBusy aborts a step that produces too many effects or too much output without blocking.
 var errBusy = errors.New("too many actions in one step")
 
-// An exitStatus aborts the step in which the guest exits.
+// An exitStatus is the panic value used to abort a step when the guest exits.
 type exitStatus uint32
 
-// crashStatus is the status with which the Go runtime exits after a panic or a fatal error.
+// crashStatus is the Go runtime's exit status after a panic or fatal error.
 const crashStatus exitStatus = 2
 
 func (s exitStatus) Error() string {
@@ -30,7 +30,8 @@ func (s exitStatus) Error() string {
 // A console collects what a guest writes to standard output and standard error in one step.
 type console struct{ strings.Builder }
 
-// Write aborts the step if the guest prints without end. Its fuel would last for gigabytes.
+// Write appends p, or aborts the step if the guest prints too much. The fuel limit alone would allow gigabytes of
+// output.
 func (c *console) Write(p []byte) (int, error) {
 	if c.Len()+len(p) > clientlog.StepBytesMax {
 		panic(errBusy)
@@ -44,7 +45,7 @@ func (c *console) take() string {
 	return c.String()
 }
 
-// withLog adds the end of the guest's log to the notes of f.
+// withLog appends the tail of the guest's log to f's notes.
 func (m *machine) withLog(f *trace.Failure) *trace.Failure {
 	f.QuotesLog = true
 	for _, line := range m.log.Summary() {
@@ -53,14 +54,15 @@ func (m *machine) withLog(f *trace.Failure) *trace.Failure {
 	return f
 }
 
-// reportStart matches the first line of what the Go runtime prints when it crashes. That need not start a line, because
-// the client may have left one unfinished. The further lines of a panic's message start with a tab.
+// reportStart matches the start of a Go runtime crash report. The report may begin mid-line if the client's last output
+// had no newline. Lines starting with a tab are skipped because they continue a multi-line panic message.
 var reportStart = regexp.MustCompile(`(?m)^(?:[^\t\n].*?)??(panic: |fatal error: )`)
 
-// cutReport splits the output of a step that ended with err into the client's log and the runtime's report, if any.
+// cutReport splits the output of a step that failed with err into the client's log and the runtime's crash report, if
+// any.
 //
-// The report is the last thing that a guest prints. The client may have logged something similar before, such as a
-// panic that it has recovered from, and that must not change the ID of the failure.
+// It uses the last match, because a crash report is always a guest's final output. An earlier match, such as a
+// recovered panic the client logged, must not affect the failure ID.
 func cutReport(err error, output string) (log, report string) {
 	if status, exited := errors.AsType[exitStatus](err); exited && status != crashStatus {
 		return output, ""
@@ -73,7 +75,8 @@ func cutReport(err error, output string) (log, report string) {
 	return output[:at], output[at:]
 }
 
-// crashSite returns the innermost function outside the runtime and package guest in the first stack trace, or "".
+// crashSite returns the innermost function in the report's first stack trace, skipping the runtime and package guest.
+// It returns "" if there is none.
 func crashSite(report string) string {
 	for _, match := range stackFrame.FindAllStringSubmatch(report, -1) {
 		if !runtimeFunc.MatchString(match[1]) {
@@ -83,13 +86,13 @@ func crashSite(report string) string {
 	return ""
 }
 
-// lines returns the lines of text that are not empty.
+// lines returns the non-empty lines in text.
 func lines(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
 }
 
-// crashFailure describes a call into the guest that ended with err, and logs its output. The notes have both ends of
-// the runtime's report, and then the last lines before it.
+// crashFailure logs the output of a guest call that crashed with err and returns the failure. The failure's notes
+// contain the beginning and end of the runtime's crash report, followed by the last lines logged before the crash.
 func (m *machine) crashFailure(err error, output string) *trace.Failure {
 	log, report := cutReport(err, output)
 	if status, ok := errors.AsType[exitStatus](err); ok {
@@ -108,10 +111,10 @@ func (m *machine) crashFailure(err error, output string) *trace.Failure {
 	return f
 }
 
-// wasmFrame matches a function in the stack trace of an error of wazero.
+// wasmFrame matches a function name in a wazero stack trace.
 var wasmFrame = regexp.MustCompile(`(?m)^\t\.(\S+\.\S+)\(`)
 
-// hangFailure describes a call into the guest that was aborted with err because it did not end, and logs its output.
+// hangFailure logs the output of a guest call that was aborted with err for running too long, and returns the failure.
 func (m *machine) hangFailure(err error, output string) *trace.Failure {
 	notes := []string{"endless loop: the client keeps running without waiting for a timer or the network"}
 	for _, match := range wasmFrame.FindAllStringSubmatch(err.Error(), linesMax) {

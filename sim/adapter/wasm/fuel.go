@@ -7,15 +7,16 @@ import (
 	"slices"
 )
 
-// The host cannot interrupt a guest. An endless loop would block the host's garbage collector, and with that any
-// watchdog. The code of a guest is therefore rewritten to count its jumps, and to trap when it runs out of fuel.
+// The host cannot interrupt a guest, and an infinite loop would block the host's garbage collector and hence any
+// watchdog. The guest's code is therefore instrumented to consume one unit of fuel per jump and to trap when the fuel
+// runs out.
 const (
-	fuelAddress = 32      // of a uint32 in the guest's memory; Go leaves the first 4 KiB unused
+	fuelAddress = 32      // address of the uint32 fuel counter in guest memory; Go leaves the first 4 KiB unused
 	stepFuel    = 1 << 26 // about a second of computation
 	bootFuel    = 1 << 31
 )
 
-// burnFuel is the WebAssembly code that is inserted.
+// burnFuel is WebAssembly code that decrements the fuel counter and traps if it reaches zero.
 var burnFuel = []byte{
 	0x41, fuelAddress, // i32.const
 	0x41, fuelAddress, 0x28, 2, 0, // i32.const, i32.load
@@ -25,7 +26,7 @@ var burnFuel = []byte{
 	0x45, 0x04, 0x40, 0x00, 0x0b, // i32.eqz, if, unreachable, end
 }
 
-// The Go compiler implements all jumps of a function with one loop, which opens in its prologue.
+// The Go compiler routes all of a function's jumps through a single loop. These prologue instructions lead up to it.
 var (
 	loadStackPointer = []byte{0x23, 0, 0x21, 1} // global.get, local.set
 	openBlock        = []byte{0x02, 0x40}
@@ -52,7 +53,8 @@ func cutSections(module []byte) (sections []section, ok bool) {
 	return sections, ok
 }
 
-// instrument returns a copy of module whose functions burn fuel and, unless points is nil, have preemption points.
+// instrument returns a copy of module with fuel metering added. If points is not nil, it also inserts preemption
+// points.
 func instrument(module []byte, points *pointInserter) ([]byte, error) {
 	const codeSection = 10
 	sections, ok := cutSections(module)
@@ -85,7 +87,7 @@ func instrumentFunctions(section []byte, points *pointInserter) ([]byte, bool) {
 	return out, ok
 }
 
-// cutLocals splits the body of a function after the declarations of its local variables.
+// cutLocals splits a function body into its local variable declarations and its code.
 func cutLocals(body []byte) (locals, code []byte) {
 	groups, code, ok := cutNumber(body)
 	for i := uint64(0); ok && i < 2*groups; i++ { // each group of local variables has a count and a type
@@ -94,7 +96,7 @@ func cutLocals(body []byte) (locals, code []byte) {
 	return body[:len(body)-len(code)], code
 }
 
-// meter returns the code of a function so that it burns fuel.
+// meter returns a function's code with fuel metering added.
 func meter(code []byte) []byte {
 	rest := bytes.TrimPrefix(code, loadStackPointer)
 	rest = bytes.TrimPrefix(rest, openBlock)
@@ -105,7 +107,7 @@ func meter(code []byte) []byte {
 	return slices.Concat(code[:len(code)-len(rest)], burnFuel, rest)
 }
 
-// cutNumber splits data after an unsigned LEB128 number.
+// cutNumber decodes an unsigned LEB128 number from the start of data and returns it with the remaining bytes.
 func cutNumber(data []byte) (n uint64, rest []byte, ok bool) {
 	n, size := binary.Uvarint(data)
 	if size <= 0 {
@@ -114,7 +116,7 @@ func cutNumber(data []byte) (n uint64, rest []byte, ok bool) {
 	return n, data[size:], true
 }
 
-// cutSized splits data after an item that starts with its size.
+// cutSized decodes a length-prefixed item from the start of data and returns it with the remaining bytes.
 func cutSized(data []byte) (item, rest []byte, ok bool) {
 	size, rest, ok := cutNumber(data)
 	if !ok || size > uint64(len(rest)) {

@@ -13,16 +13,17 @@ import (
 // from the scenario.
 const Full = "full"
 
-// fullEnv names the compiled code of [Full] on a machine without Go, as in .ci/deploy/Containerfile.
+// fullEnv is the environment variable that points to a precompiled [Full] guest, for machines without Go. See
+// .ci/deploy/Containerfile for an example.
 const fullEnv = "TICKETING_FULL_WASM"
 
-// The import paths of two packages below this one.
+// Import paths of the full and guest subpackages.
 var (
 	fullPackage  = reflect.TypeFor[client]().PkgPath() + "/full"
 	guestPackage = reflect.TypeFor[client]().PkgPath() + "/guest"
 )
 
-// withCoreLimits completes the traits that [Full] declares for its I/O loop with those of its core.
+// withCoreLimits combines the traits [Full] declares for its I/O loop with its core's traits.
 func withCoreLimits(t trace.Traits, tuning any) trace.Traits {
 	limits := core.Traits(tuning)
 	_, retryPause := abi.FullRetries(tuning.(*demux.Options))

@@ -22,13 +22,13 @@ import (
 )
 
 const (
-	// epoch is what a guest's clocks show at its start: a Unix time in 2027.
+	// epoch is the initial value of a guest's clocks, a Unix time in 2027.
 	epoch = 500_000 * time.Hour
-	// effectsMax limits the effects of one step.
+	// effectsMax is the maximum number of effects per step.
 	effectsMax = 1 << 14
 )
 
-// An imported is a function that a guest can call. Its result is ignored if it declares none.
+// A hostFunc is a host function that a guest can import. If results is empty, the value returned by call is ignored.
 type imported struct {
 	name            string
 	params, results types
@@ -39,7 +39,7 @@ type types = []api.ValueType
 
 const i32, i64 = api.ValueTypeI32, api.ValueTypeI64
 
-// guestImports serve package guest.
+// guestImports lists the host functions used by package guest.
 var guestImports = []imported{
 	{"receive", types{i32}, nil, (*machine).receive},
 	{"send", types{i32, i32, i32}, nil, (*machine).send},
@@ -51,13 +51,14 @@ var guestImports = []imported{
 	{"timer_set", nil, types{i32}, (*machine).timerSet},
 }
 
-// wasiImports replace functions of WASI preview 1, which specifies their arguments. They return 0 for success.
+// wasiImports lists the WASI preview 1 functions the host overrides. See the WASI specification for their arguments.
+// They return 0 on success.
 var wasiImports = []imported{
 	{"clock_time_get", types{i32, i64, i32}, types{i32}, (*machine).clockTimeGet},
 	{"fd_fdstat_get", types{i32, i32}, types{i32}, (*machine).fdstatGet},
 	{"poll_oneoff", types{i32, i32, i32, i32}, types{i32}, (*machine).pollOneoff},
 	{"proc_exit", types{i32}, nil, func(_ *machine, args []uint64) uint64 { panic(exitStatus(args[0])) }},
-	// Descriptors are not part of the snapshot, so they stay open.
+	// Ignore closes, because restoring the snapshot would not reopen the descriptor.
 	{"fd_close", types{i32}, types{i32}, func(*machine, []uint64) uint64 { return 0 }},
 }
 
@@ -78,18 +79,18 @@ func define(ctx context.Context, module wazero.HostModuleBuilder, functions []im
 	return err
 }
 
-// at returns size bytes of the guest's memory. Both arguments are of type i32.
+// at returns size bytes of guest memory starting at address. Both arguments are WebAssembly i32 values.
 func (m *machine) at(address, size uint64) []byte {
 	return m.memory.data[uint32(address):][:uint32(size)]
 }
 
-// receive(address) copies the message of this step to the guest.
+// receive(address) copies the current step's message into guest memory.
 func (m *machine) receive(args []uint64) uint64 {
 	copy(m.at(args[0], uint64(len(m.message))), m.message)
 	return 0
 }
 
-// send(kind, address, size) takes a message from the guest.
+// send(kind, address, size) handles a message from the guest.
 func (m *machine) send(args []uint64) uint64 {
 	if m.err == nil {
 		m.err = m.handle(abi.Kind(args[0]), m.at(args[1], args[2]))
@@ -126,14 +127,15 @@ func (m *machine) handle(kind abi.Kind, data []byte) error {
 		m.stacks = string(data)
 		return nil
 	}
-	return fmt.Errorf("the client does not start: %s", data)
+	return fmt.Errorf("the client failed to start: %s", data)
 }
 
-// pause() decides what happens in guest.Env.Yield; see [scheduler.pause].
+// pause() returns how long guest.Env.Yield should pause; see [scheduler.pause].
 func (m *machine) pause([]uint64) uint64 { return uint64(m.scheduler.pause(m.now)) }
 
-// passes(function, stack pointer) returns 1 if the goroutine goes on, although the countdown has ended at the point
-// before the function with the given index. No Go code of the guest runs for this, so it does not disturb a run.
+// passes(function, stackPointer) is called when the preemption countdown reaches zero on entry to the function with the
+// given index. It returns 1 if the goroutine should pass this point without being preempted. The call runs no Go code
+// in the guest, so it does not affect the run.
 func (m *machine) passes(args []uint64) uint64 {
 	returnAddress := binary.LittleEndian.Uint64(m.at(args[1], 8))
 	if !m.scheduler.preempter.Passes(m.points.place(uint64(uint32(args[0])), returnAddress)) {
@@ -143,8 +145,8 @@ func (m *machine) passes(args []uint64) uint64 {
 	return 1
 }
 
-// preempt(address, size) decides what happens at the preemption point with the given description, which the goroutine
-// has not passed. Its result is like that of pause.
+// preempt(address, size) records a preemption and returns how long the goroutine should pause, encoded as for
+// [scheduler.pause]. The arguments locate a string describing the preemption point.
 func (m *machine) preempt(args []uint64) uint64 {
 	const descriptionMax = 200
 	where := clientlog.Printable(string(m.at(args[0], uint64(min(uint32(args[1]), descriptionMax)))))
@@ -153,20 +155,20 @@ func (m *machine) preempt(args []uint64) uint64 {
 	return uint64(pause)
 }
 
-// setCountdown starts the countdown for the points that d counts, and stops the other.
+// setCountdown starts the preemption countdown selected by d.Sync and stops the other one.
 func (m *machine) setCountdown(d adapter.Distance) {
 	m.countsSync = d.Sync
 	binary.LittleEndian.PutUint32(m.memory.data[countdownAddress(d.Sync):], uint32(d.Points))
 	binary.LittleEndian.PutUint32(m.memory.data[countdownAddress(!d.Sync):], 0)
 }
 
-// choose(address, size, n) makes a draw with the given name.
+// choose(address, size, n) returns a random draw in [0, n). The first two arguments locate the draw's name.
 func (m *machine) choose(args []uint64) uint64 {
 	return uint64(m.scheduler.choose("guest."+string(m.at(args[0], args[1])), 0, int(int32(args[2]))))
 }
 
-// strikes(address, size, conn) returns 1 if the fault with the given name strikes a connection now; see
-// [adapter.Setup.Strikes]. It takes a name, because the numbers of the faults change whenever one is added.
+// maybeInject(address, size, conn) returns 1 if the named fault should be injected on conn now; see
+// [adapter.Setup.MaybeInject]. Faults are identified by name because their numbers change whenever a fault is added.
 func (m *machine) strikes(args []uint64) uint64 {
 	f := fault.Named(string(m.at(args[0], args[1])))
 	if m.transportFault != nil && m.transportFault(f, trace.ConnID(args[2])) {
@@ -175,7 +177,7 @@ func (m *machine) strikes(args []uint64) uint64 {
 	return 0
 }
 
-// timerSet() returns 1 if the guest had a timer when it last became idle.
+// timerSet() returns 1 if the guest had a pending timer when it last became idle.
 func (m *machine) timerSet([]uint64) uint64 {
 	if m.sleep == trace.Never {
 		return 0
@@ -205,8 +207,9 @@ func (m *machine) fdstatGet(args []uint64) uint64 {
 	return 0
 }
 
-// pollOneoff detects that the guest is idle. A poll that would block means that all goroutines wait, and its timeout is
-// the next timer. Instead of letting time pass, it reports standard input as readable, which ends the step.
+// pollOneoff detects when the guest is idle. The runtime makes a blocking poll only when all goroutines are blocked,
+// with a timeout that expires at the next timer. Instead of waiting, pollOneoff reports standard input as readable,
+// which tells the guest to end the step.
 func (m *machine) pollOneoff(args []uint64) uint64 {
 	const (
 		subscriptionSize, tagAt, timeoutAt = 48, 8, 24
@@ -214,7 +217,7 @@ func (m *machine) pollOneoff(args []uint64) uint64 {
 		clock, read                        = 0, 1
 	)
 
-	var reader []byte // the user data of the subscription to standard input
+	var reader []byte // userdata field of the stdin subscription
 	timeout := trace.Never
 	for s := range slices.Chunk(m.at(args[0], args[2]*subscriptionSize), subscriptionSize) {
 		switch s[tagAt] {
@@ -236,7 +239,7 @@ func (m *machine) pollOneoff(args []uint64) uint64 {
 		event[typeAt] = read
 		events = 1
 	case m.stepFn == nil:
-		panic(errors.New("the program sleeps while time stands still"))
+		panic(errors.New("the program slept during startup, when the clock is frozen"))
 	}
 	binary.LittleEndian.PutUint32(m.at(args[3], 4), events)
 	return 0

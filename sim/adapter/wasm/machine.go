@@ -20,48 +20,49 @@ import (
 	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
-// runtimeEnv configures the guest's runtime. Most runs end before their garbage matters. Stacks must not shrink,
-// because that moves them, and the stack pointer is not part of the snapshot.
+// runtimeEnv configures the guest's Go runtime. Garbage collection is deferred until the memory limit, which most runs
+// never reach. Stack shrinking is disabled because it moves stacks, and the snapshot does not include the stack
+// pointer.
 var runtimeEnv = []string{"GOGC=off", "GOMEMLIMIT=96MiB", "GODEBUG=gcshrinkstackoff=1"}
 
-// A machine is an instance of a program. It runs one client process after another.
+// A machine is an instance of a program. It is reused for successive client processes.
 type machine struct {
-	ctx        context.Context // leads imported functions to the machine
+	ctx        context.Context // lets host functions find the machine
 	module     api.Module
 	stepFn     api.Function
 	memory     memory
-	points     *pointInserter // knows the places of the preemption points
+	points     *pointInserter // resolves preemption points to function names
 	hello      abi.Hello
-	bootOutput string // what the guest printed before the snapshot; the log of every process starts with it
+	bootOutput string // output printed before the snapshot; prepended to every process's log
 	crashed    bool   // a call did not return normally, so the instance cannot be used again
 
-	// The state of the process.
-	now       trace.Time // time since its start
-	skew      trace.Time // the sum of the jumps of its wall clock
-	sleep     trace.Time // from now to its next timer, or trace.Never
+	// Per-process state.
+	now       trace.Time // time since the process started
+	skew      trace.Time // sum of all wall-clock jumps
+	sleep     trace.Time // time until the next timer fires, or trace.Never
 	random    rand.ChaCha8
 	scheduler scheduler
 	log       clientlog.Log
 	findings  []*trace.Failure // reported by the guest in the latest step
 
-	transportFault func(fault.Fault, trace.ConnID) bool // see adapter.Setup.Strikes
+	transportFault func(fault.Fault, trace.ConnID) bool // see adapter.Setup.MaybeInject
 
-	// The state of the step.
-	countsSync bool // which of the two countdowns runs
+	// Per-step state.
+	countsSync bool // the active preemption countdown is the one for synchronization points
 	message    []byte
 	effects    []adapter.Effect
 	output     console
-	stacks     string // the dump that the guest sent, if any
-	err        error  // the first that the guest reported
+	stacks     string // the stack dump sent by the guest, if any
+	err        error  // the first error reported by the guest
 }
 
 type machineKey struct{}
 
-// newMachine runs p until it calls guest.Main, and takes the snapshot.
+// newMachine instantiates p, runs it until it calls guest.Main, and snapshots its memory.
 func newMachine(p *program) (*machine, error) {
 	region, err := newRegion()
 	if err != nil {
-		return nil, fmt.Errorf("allocate the memory of a guest: %w", err)
+		return nil, fmt.Errorf("cannot allocate guest memory: %w", err)
 	}
 	m := &machine{memory: memory{region: region}, points: p.points}
 	m.ctx = context.WithValue(context.Background(), machineKey{}, m)
@@ -94,14 +95,14 @@ func (m *machine) boot() error {
 		}
 	}
 	if m.hello.Version != abi.Version {
-		return errors.New("it uses another version of package guest than the simulator")
+		return errors.New("it and the simulator use different versions of package guest")
 	}
 	m.stepFn = m.module.ExportedFunction(stepFunction)
 	m.bootOutput = strings.Join(m.log.Take(), "\n")
 	return m.memory.save()
 }
 
-// reset prepares for a new process.
+// reset prepares the machine to run a new process.
 func (m *machine) reset(s *adapter.Setup) error {
 	var key [32]byte
 	binary.LittleEndian.PutUint64(key[:], s.Seed)
@@ -122,14 +123,14 @@ func (m *machine) step(message []byte) error {
 	m.findings = nil
 	m.scheduler.switches = 0
 	m.setCountdown(m.scheduler.distance())
-	defer m.setCountdown(adapter.Distance{}) // A request for the stacks is no part of the run.
+	defer m.setCountdown(adapter.Distance{}) // disable preemption during any later stack dump
 	if f := m.call(m.stepFn, stepFuel, uint64(len(message))); f != nil && m.err == nil {
 		return f
 	}
 	return m.err
 }
 
-// call calls a function of the guest, and returns nil unless that crashes. It logs what the guest prints.
+// call invokes a guest function and logs its output. It returns a failure if the guest crashes or hangs.
 func (m *machine) call(fn api.Function, fuel uint32, args ...uint64) *trace.Failure {
 	binary.LittleEndian.PutUint32(m.memory.data[fuelAddress:], fuel)
 	err := fn.CallWithStack(m.ctx, args)

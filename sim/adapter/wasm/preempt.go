@@ -12,20 +12,22 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// The code of a guest is rewritten to count down at each preemption point. When the count reaches zero, it asks the
-// host whether to pass the point, and otherwise calls a hook in package guest. The points are:
+// This file instruments a guest's code to decrement a counter at each preemption point. When the counter reaches zero,
+// the code asks the host whether to skip the point and, if not, calls a hook in package guest. Points are inserted:
 //
-//   - the entry of each function of the guest's own packages, which are all but the standard library and [unpreempted];
-//   - the entry of the methods of sync.Mutex and sync.RWMutex;
-//   - the other synchronizing operations of the guest's own functions; see [synchronizes].
+//   - on entry to every function in the guest's own packages, meaning all except the standard library and [unpreempted]
+//   - on entry to the methods of sync.Mutex and sync.RWMutex
+//   - before other synchronization operations in the guest's own functions; see [synchronizes]
 //
-// A function that does not check its stack has no points. It is marked nosplit, or so small that it needs no frame.
+// Functions without a stack check get no points. These are nosplit functions and functions too small to need a frame.
 //
-// At every point, a function has been called and has not begun. The runtime can grow and scan a stack in that state,
-// because a failed stack check leaves it in the same one. So the hook is ordinary Go code, and may sleep.
+// Every point lies between a call and the callee's first instruction. The runtime can safely grow and scan the stack
+// there, because a failed stack check leaves it in the same state. The hook can therefore be ordinary Go code and may
+// sleep.
 
-// countdownAddress returns the address of a uint32 in the guest's memory, which counts either the points that
-// [adapter.Distance.Sync] describes or the others. At 0 it is stopped, because the fuel would run out before it wraps.
+// countdownAddress returns the guest address of a uint32 preemption counter. There is one counter for synchronization
+// points and one for all other points; see [adapter.Distance.Sync]. Setting a counter to 0 disables it, because the
+// guest runs out of fuel before the counter can wrap back to 0.
 func countdownAddress(sync bool) byte {
 	if sync {
 		return fuelAddress + 4
@@ -36,15 +38,15 @@ func countdownAddress(sync bool) byte {
 // module is the path of this module.
 var module = strings.TrimSuffix(guestPackage, "/sim/adapter/wasm/guest")
 
-// unpreempted lists the packages that are never preempted, each with those below it: the simulator's, whose state has
-// no locks, and the client's core and codec, which share nothing between goroutines.
+// unpreempted lists the packages that are never preempted, including their subpackages. The simulator's packages are
+// excluded because they use no locks, and the client's core and codec because they share no state between goroutines.
 var unpreempted = []string{
 	guestPackage, fullPackage, module + "/sim/adapter/wasm/internal", module + "/sim/engine/choice", module + "/model",
 	module + "/client/demux", module + "/client/wire",
 }
 
-// inliningFlags returns the flags of go build that turn off inlining in the guest's own packages, so that their
-// functions and their calls of package sync remain in the code. For each package, the last matching flag counts.
+// inliningFlags returns go build flags that disable inlining in the guest's own packages, so that their functions and
+// their calls to package sync can be instrumented. For each package, the last matching flag wins.
 func inliningFlags() []string {
 	flags := []string{"-gcflags=all=-l", "-gcflags=std="}
 	for _, pkg := range unpreempted {
@@ -53,16 +55,18 @@ func inliningFlags() []string {
 	return flags
 }
 
-// Patterns in the names of functions, as [mangle] returns them.
+// Patterns that match function names in the form returned by [mangle].
 var (
 	locks = regexp.MustCompile(`^sync\.__(RW)?Mutex_\.[A-Z]\w*$`)
-	// minor matches the operations that seldom complete a race, and therefore count like the entries of functions.
+	// minor matches synchronization operations that rarely expose a race. They count as ordinary function entries.
 	minor = regexp.MustCompile(`^sync\..*\.(R?Unlock|Signal|Broadcast|Add|Done|Go|Get|Put)$`)
-	// synchronizes matches the methods of packages sync and sync/atomic, and the operations on channels. The functions
-	// of sync/atomic are assembly code that does not declare its arguments, so a stack cannot be moved at their entry.
+	// synchronizes matches channel operations and the methods in packages sync and sync/atomic. It excludes
+	// sync/atomic's top-level functions: they are written in assembly and do not declare their arguments, so the stack
+	// cannot be moved on entry to them.
 	synchronizes = regexp.MustCompile(`^sync(_atomic)?\.__.*_\.[A-Z]\w*$|` +
 		`^runtime\.(chansend1|chanrecv[12]|closechan|selectgo|selectnbsend|selectnbrecv)$`)
-	// wrapper matches what the compiler generates for go, defer and method values. Stack traces leave those out.
+	// wrapper matches compiler-generated wrappers for go statements, defer statements and method values. Stack traces
+	// omit these wrappers.
 	wrapper = regexp.MustCompile(`\.(go|defer)wrap\d+$|_fm$`)
 
 	unusual = regexp.MustCompile(`[^\w.]`)
@@ -71,31 +75,31 @@ var (
 // mangle returns the name of a Go symbol as the linker writes it to a WebAssembly module.
 func mangle(symbol string) string { return unusual.ReplaceAllString(symbol, "_") }
 
-// directCall is what precedes the index of the callee in a call: the end of pushing the return address, and the
-// argument that makes the callee start at its entry.
+// directCall is the instruction sequence that precedes the callee's index in a direct call. It stores the return
+// address and passes 0 as the resume point, so the callee starts from the beginning.
 var directCall = []byte{0x37, 3, 0, 0x41, 0, 0x10} // i64.store, i32.const, call
 
-// An address in a guest's code has the linker's number for its function in the upper bits.
+// The upper bits of a guest code address hold the function number assigned by the linker.
 const (
 	addressShift = 16
-	firstAddress = 0x1000 // the number of the first function that is not imported
+	firstAddress = 0x1000 // number of the first non-imported function
 )
 
-// passesImport is the name of the function with which a preemption point asks the host; see [machine.passes].
+// passesImport names the host function that decides whether to skip a preemption point; see [machine.passes].
 const passesImport = "passes"
 
-// A pointInserter inserts the preemption points into the functions of one module. It numbers functions as calls do,
-// with the imported ones first.
+// A pointInserter inserts preemption points into a module's functions. It uses WebAssembly function indexes, in which
+// imported functions come first.
 type pointInserter struct {
 	names    map[uint64]string
 	imports  uint64   // the number of imported functions
-	own, not []string // a function is the guest's own if its name starts with one of own, and with none of not
+	own, not []string // name prefixes; the guest's own functions match one in included and none in excluded
 
 	passes, hook                  uint64
-	checksClosure, checksFunction []byte // the calls that a failed stack check makes
+	checksClosure, checksFunction []byte // the morestack calls made when a stack check fails
 }
 
-// newPointInserter returns nil unless code, a whole module, contains package guest.
+// newPointInserter returns an inserter for the given module, or nil if the module does not contain package guest.
 func newPointInserter(code []byte) *pointInserter {
 	p := new(pointInserter)
 	p.names, p.imports = functionNames(code)
@@ -129,14 +133,14 @@ func newPointInserter(code []byte) *pointInserter {
 	return p
 }
 
-// prefixes returns how the names of functions start in the package with the given path, and in those below it.
+// prefixes returns the function name prefixes for the package at path and its subpackages.
 func prefixes(path string) []string {
 	last := strings.LastIndex(path, "/") + 1
 	symbol := path[:last] + strings.ReplaceAll(path[last:], ".", "%2e")
 	return []string{mangle(symbol + "."), mangle(path + "/")}
 }
 
-// buildInfo returns what the go command has recorded about the modules in code, or nil.
+// buildInfo returns the build information embedded in code by the go command, or nil if there is none.
 func buildInfo(code []byte) *debug.BuildInfo {
 	const start = "\x30\x77\xaf\x0c\x92\x74\x08\x02\x41\xe1\xc1\x07\xe6\xd6\x18\xe6"
 	const end = "\xf9\x32\x43\x31\x86\x18\x20\x72\x00\x82\x42\x10\x41\x16\xd8\xf2"
@@ -149,9 +153,9 @@ func buildInfo(code []byte) *debug.BuildInfo {
 	return info
 }
 
-// functionNames returns the names of the functions that code defines, and the index of the first.
+// functionNames returns the names of the functions defined in code, and the index of the first such function.
 func functionNames(code []byte) (names map[uint64]string, first uint64) {
-	const customSection, header = 0, "\x04name\x01" // the name of the section, and the ID of its part for functions
+	const customSection, header = 0, "\x04name\x01" // section name, then the ID of the function names subsection
 	names = map[uint64]string{}
 	all, _ := cutSections(code)
 	for _, s := range all {
@@ -183,9 +187,9 @@ func importIndex(code []byte, name string) (index uint64, found bool) {
 		count, rest, ok := cutNumber(s.data)
 		for ; ok && index < count; index++ {
 			var field []byte
-			_, rest, _ = cutSized(rest) // the name of the module
+			_, rest, _ = cutSized(rest) // module name
 			field, rest, _ = cutSized(rest)
-			_, rest, _ = cutNumber(rest) // the kind, which in a Go program is always a function
+			_, rest, _ = cutNumber(rest) // import kind; always a function in Go programs
 			if _, rest, ok = cutNumber(rest); ok && string(field) == name {
 				return index, true
 			}
@@ -194,13 +198,13 @@ func importIndex(code []byte, name string) (index uint64, found bool) {
 	return 0, false
 }
 
-// place names the point before the function with the given index, in a call that will return to the given address.
+// pointAt identifies a preemption point from the callee's function index and the call's return address.
 func (p *pointInserter) place(index, returnAddress uint64) adapter.Place {
 	caller := returnAddress>>addressShift - firstAddress + p.imports
 	return adapter.Place{Function: p.names[index], Caller: cmp.Or(p.names[caller], "unknown")}
 }
 
-// insert returns the code of the nth function that the module defines, with its preemption points.
+// insert adds preemption points to code, the body of the module's nth defined function, and returns the result.
 func (p *pointInserter) insert(n uint64, code []byte) []byte {
 	index := p.imports + n
 	name := p.names[index]
@@ -220,12 +224,12 @@ func (p *pointInserter) insert(n uint64, code []byte) []byte {
 	if wrapper.MatchString(name) {
 		return code
 	}
-	// The argument of a function says where to resume it, and is 0 at its entry.
+	// A compiled function's argument is its resume point, which is 0 on first entry.
 	atEntry := []byte{0x20, 0, 0x45, 0x04, 0x40} // local.get, i32.eqz, if
 	return slices.Concat(atEntry, p.point(index, isClosure), []byte{0x0b}, code)
 }
 
-// insertAtCalls returns code with a point in each synchronizing call, after the return address has been pushed.
+// insertAtCalls adds a preemption point to each synchronizing call in code, just after the return address is pushed.
 func (p *pointInserter) insertAtCalls(code []byte) (out []byte) {
 	const pushLength = 3
 	for {
@@ -245,8 +249,8 @@ func (p *pointInserter) insertAtCalls(code []byte) (out []byte) {
 	}
 }
 
-// point returns the code of a preemption point before the function with the given index. It calls the hook as if the
-// first instruction of that function did, so that a goroutine that has been switched out resumes there.
+// point returns the code for a preemption point before the function with the given index. The hook appears to be called
+// from that function's first instruction, so a descheduled goroutine resumes there.
 func (p *pointInserter) point(index uint64, isClosure bool) []byte {
 	const stackPointer, closurePointer = 0, 1 // global variables
 
@@ -261,13 +265,13 @@ func (p *pointInserter) point(index uint64, isClosure bool) []byte {
 		0x45, 0x04, 0x40, // i32.eqz, if
 	}
 
-	// If the host says that the goroutine passes this point, skip the rest.
+	// Skip the rest if the host decides not to preempt here.
 	code = appendSigned(append(code, 0x41), index) // i32.const
 	code = append(code, 0x23, stackPointer, 0x10)  // global.get, call
 	code = binary.AppendUvarint(code, p.passes)
 	code = append(code, 0x0d, 0) // br_if
 
-	if !isClosure { // The garbage collector must not see the pointer that an earlier call has left.
+	if !isClosure { // clear the stale closure pointer so the garbage collector does not see it
 		code = append(code, 0x42, 0, 0x24, closurePointer) // i64.const, global.set
 	}
 	code = append(code,
@@ -277,7 +281,8 @@ func (p *pointInserter) point(index uint64, isClosure bool) []byte {
 	code = appendSigned(code, (firstAddress+index-p.imports)<<addressShift)
 	code = binary.AppendUvarint(append(code, directCall...), p.hook)
 
-	// A function returns 1 to unwind the stack of WebAssembly, which is how Go switches goroutines.
+	// Go switches goroutines by returning 1 from each function to unwind the WebAssembly stack, so propagate that
+	// result.
 	return append(code, 0x04, 0x40, 0x41, 1, 0x0f, 0x0b, 0x0b) // if, i32.const, return, end, end
 }
 

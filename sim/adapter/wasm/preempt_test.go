@@ -11,7 +11,7 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// once is a Preempter that returns next one time, and keeps the places of the preemptions.
+// once is a Preempter that returns next only once and records where preemptions occur.
 type once struct {
 	next   adapter.Distance
 	places []string
@@ -36,7 +36,7 @@ func (sleepy) Choose(label choice.Label, n int) int {
 	return 0
 }
 
-// preemptEverywhere makes an acquire once for each distance, and returns the places at which it was preempted.
+// preemptEverywhere runs one acquire per distance and returns the points where it was preempted.
 func preemptEverywhere(t *testing.T, sync bool) string {
 	c := newFaulty(t)
 	var p once
@@ -72,7 +72,7 @@ func TestPreemptionPoints(t *testing.T) {
 	require.NotRegexp(t, `unsplittable|doneContext|guest\.`, others)
 }
 
-// A passing preempter passes every synchronizing point, and keeps their places.
+// A passing preempter records every synchronization point without preempting.
 type passing struct{ once }
 
 func (p *passing) Passes(place adapter.Place) bool {

@@ -12,7 +12,7 @@ import (
 	"ticketing/sim/adapter/internal/cache"
 )
 
-// The functions that package guest exports.
+// Functions exported by package guest.
 const (
 	bootFunction = "ticketing_boot"
 	stepFunction = "ticketing_step"
@@ -24,8 +24,8 @@ var errNotGuest = errors.New("its main function does not call guest.Main")
 type program struct {
 	hash    uint64
 	env     []string
-	points  *pointInserter // nil unless the code has package guest
-	traits  trace.Traits   // as the guest declares them
+	points  *pointInserter // nil unless the code includes package guest
+	traits  trace.Traits   // as declared by the guest
 	runtime wazero.Runtime
 	module  wazero.CompiledModule
 }
@@ -46,7 +46,7 @@ func newProgram(ctx context.Context, code []byte, env []string) (*program, error
 		}
 		return p.compile(ctx, code, config.WithCompilationCache(compiled))
 	})
-	if err != nil && ctx.Err() == nil { // Without a cache, it only takes longer.
+	if err != nil && ctx.Err() == nil { // the cache is optional, so retry without it
 		err = p.compile(ctx, code, config)
 	}
 	if err != nil {
@@ -59,7 +59,7 @@ func newProgram(ctx context.Context, code []byte, env []string) (*program, error
 	return p, nil
 }
 
-// compile translates code to machine code, in a new runtime. If it fails, it leaves none open.
+// compile creates a runtime and compiles code to machine code. On failure, it closes the runtime.
 func (p *program) compile(ctx context.Context, code []byte, config wazero.RuntimeConfig) (err error) {
 	p.runtime = wazero.NewRuntimeWithConfig(ctx, config)
 	if err = defineImports(ctx, p.runtime); err == nil {
@@ -71,7 +71,7 @@ func (p *program) compile(ctx context.Context, code []byte, config wazero.Runtim
 	return err
 }
 
-// learnTraits boots the program once, which is when a guest declares them.
+// learnTraits boots the program once to obtain the traits the guest declares at startup.
 func (p *program) learnTraits() error {
 	if p.module.ExportedFunctions()[bootFunction] == nil {
 		return errNotGuest

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A region is the storage of a memory. Its snapshot is a privately mapped file, so a run pays only for the pages that
-// it touches.
+// A region is the backing store for a [memory]. Its snapshot is a copy-on-write file mapping, so a run pays only for
+// the pages it touches.
 type region struct{ mapped []byte }
 
 func newRegion() (region, error) {
@@ -38,7 +38,7 @@ func (r *region) snapshot(size int) error {
 	return err
 }
 
-// revert resets the first size bytes to the snapshot, followed by zeros.
+// revert restores the first size bytes from the snapshot, zeroing any that lie beyond it.
 func (r *region) revert(size int) error { return unix.Madvise(r.mapped[:size], unix.MADV_DONTNEED) }
 
 // Free releases the storage. Further calls do nothing.

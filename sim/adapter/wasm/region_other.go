@@ -4,7 +4,7 @@ package wasm
 
 import "bytes"
 
-// A region is the storage of a memory. Its snapshot is a copy.
+// A region is the backing store for a [memory]. Its snapshot is a plain copy.
 type region struct{ current, copied []byte }
 
 func newRegion() (region, error) { return region{}, nil }
@@ -20,7 +20,7 @@ func (r *region) snapshot(size int) error {
 	return nil
 }
 
-// revert resets the first size bytes to the snapshot, followed by zeros.
+// revert restores the first size bytes from the snapshot, zeroing any that lie beyond it.
 func (r *region) revert(size int) error {
 	n := copy(r.current, r.copied)
 	clear(r.current[n:size])

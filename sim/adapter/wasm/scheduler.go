@@ -9,36 +9,36 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// Goroutines that yield or are preempted sleep only during a stall. All their sleeps end with the stall, so that it
-// delays a reaction by at most stallLength, however many goroutines take part.
+// Yielding and preempted goroutines may sleep only within a time window called a stall. Every sleep finishes by the end
+// of the stall, so the client is delayed by at most stallLength no matter how many goroutines sleep.
 const (
 	stallLength = 64 * trace.Millisecond
 	stallPeriod = 4 * stallLength // minimum running time between the starts of two stalls
 )
 
-// pauseProbabilities are the chances, one of which each process draws, that guest.Env.Yield has an effect.
+// pauseProbabilities lists the possible probabilities that guest.Env.Yield pauses. Each process picks one at random.
 var pauseProbabilities = [...]uint16{0, choice.ProbOne / 32, choice.ProbOne / 8, choice.ProbOne / 2}
 
-// pauses lists the effects. A negative value is a number of yields. A positive one is a sleep until the stall has
-// lasted for a multiple of it, which makes goroutines wake at the same instant.
+// pauses lists the possible pauses in guest.Env.Yield. A negative value -n means yield n times. A positive value d
+// means sleep until the next multiple of d since the stall began, so that several goroutines wake at the same instant.
 var pauses = [...]trace.Time{0, -1, -2, -8, trace.Millisecond, 8 * trace.Millisecond, stallLength}
 
-// switchPauses lists what can happen to a preempted goroutine, in the manner of pauses. A step has only one input, so
-// only a sleep lets the goroutine race with the handling of another. The longer it is, the more it can miss.
+// switchPauses lists the possible pauses for a preempted goroutine, encoded as in [pauses]. Each step delivers only one
+// input, so a goroutine must sleep to race with a later input. Longer sleeps span more inputs.
 var switchPauses = [...]trace.Time{
 	-1, -8, briefPause, briefPause, briefPause, briefPause,
 	trace.Millisecond, 8 * trace.Millisecond, stallLength, stallLength, stallLength, stallLength,
 }
 
-// briefPause is a sleep that is just long enough for the simulator to bring a caller's turn forward into it (fault
-// caller.in-preemption). It delays no reaction noticeably, and so needs no stall. Without it, a shutdown, which is over
-// within one stall, could be interrupted at only one or two of its points.
+// briefPause is a sleep just long enough for the simulator to run a caller's next action during it (the
+// caller.in-preemption fault). The delay is negligible, so it is allowed outside a stall. Without brief pauses, a
+// shutdown could be interrupted at only one or two points, because it completes within a single stall.
 const briefPause = 100 * time.Nanosecond
 
-// switchesMax limits the preemptions in one step, which burn the client's fuel.
+// switchesMax limits the number of preemptions per step, because each one consumes some of the guest's fuel.
 const switchesMax = 16
 
-// A scheduler makes the scheduling decisions of one process.
+// A scheduler makes the scheduling decisions for one process.
 type scheduler struct {
 	source      choice.Source
 	preempter   adapter.Preempter // may be nil
@@ -46,9 +46,9 @@ type scheduler struct {
 	probability uint16
 	stall       trace.Time // start of the latest stall
 
-	// calm is the running time that must pass before the next stall. Running time leaves out by how much the process is
-	// woken late, as the invariants do. Otherwise each late timer could end one stall and begin the next, and together
-	// they would exceed the slack.
+	// cooldown is the running time that must elapse before the next stall. As in the invariants, running time excludes
+	// delays in waking the process. Otherwise each late timer could end one stall and begin the next, and back-to-back
+	// stalls would exceed the client's slack.
 	calm trace.Time
 }
 
@@ -62,10 +62,10 @@ func (s *scheduler) choose(name string, probability uint16, n int) int {
 	return s.source.Choose(choice.Label{Stream: choice.Schedule, Name: name, Probability: probability}, n)
 }
 
-// pass notes that the process has slept for d by its own choice.
+// advance records that the process slept voluntarily for d.
 func (s *scheduler) pass(d trace.Time) { s.calm = max(0, s.calm-d) }
 
-// pause returns how long a goroutine sleeps in guest.Env.Yield or, if negative, how often it yields.
+// pause returns how long a goroutine should sleep in guest.Env.Yield. A negative result -n means yield n times instead.
 func (s *scheduler) pause(now trace.Time) trace.Time {
 	if s.probability == 0 {
 		return 0
@@ -73,7 +73,7 @@ func (s *scheduler) pause(now trace.Time) trace.Time {
 	return s.withinStall(now, pauses[s.choose("guest.pause", s.probability, len(pauses))])
 }
 
-// distance returns where the next preemption of this step happens.
+// distance returns the distance to the next preemption in this step.
 func (s *scheduler) distance() adapter.Distance {
 	if s.preempter == nil || s.switches == switchesMax {
 		return adapter.Distance{}
@@ -81,7 +81,7 @@ func (s *scheduler) distance() adapter.Distance {
 	return s.preempter.Distance()
 }
 
-// preempt reports a preemption, and returns its pause in the manner of [scheduler.pause].
+// preempt records a preemption and returns its pause, encoded as for [scheduler.pause].
 func (s *scheduler) preempt(now trace.Time, where string) trace.Time {
 	s.switches++
 	pause := s.withinStall(now, switchPauses[s.choose("guest.switch-pause", 0, len(switchPauses))])
@@ -89,8 +89,8 @@ func (s *scheduler) preempt(now trace.Time, where string) trace.Time {
 	return pause
 }
 
-// withinStall turns a drawn sleep, unless it is brief, into one that ends within the current stall, or else into a
-// yield.
+// withinStall adjusts a sleep to end within the current stall, starting a new stall if one is due. Between stalls, the
+// sleep becomes a yield. Yields and brief pauses are returned unchanged.
 func (s *scheduler) withinStall(now, pause trace.Time) trace.Time {
 	if pause <= briefPause {
 		return pause
@@ -105,8 +105,8 @@ func (s *scheduler) withinStall(now, pause trace.Time) trace.Time {
 	return -1
 }
 
-// withPauses adds the delays that a scheduler causes to the traits of a client. One stall can delay the start of a
-// wait, and another the reaction to its end.
+// withPauses increases a client's slack to cover scheduler delays. It allows for two stalls: one before the client
+// starts a wait and one after the wait ends.
 func withPauses(t trace.Traits) trace.Traits {
 	t.Slack = cmp.Or(t.Slack, trace.DefaultSlack) + 2*stallLength
 	return t

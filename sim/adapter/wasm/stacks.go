@@ -8,13 +8,13 @@ import (
 	"ticketing/sim/adapter/internal/clientlog"
 )
 
-// stackLinesMax bounds the result of Stacks.
+// stackLinesMax limits the number of lines Stacks returns.
 const stackLinesMax = 1000
 
-// Patterns in the stack traces of the Go runtime.
+// Patterns for parsing Go stack traces.
 var (
 	goroutineHeader = regexp.MustCompile(`^goroutine \d+ .*?(\[.*\]):\n`)
-	waitTime        = regexp.MustCompile(`, \d+ minutes`) // would set apart goroutines that wait in the same place
+	waitTime        = regexp.MustCompile(`, \d+ minutes`) // stripped so that identical stacks compare equal
 	stackFrame      = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(\S+:\d+).*$`)
 	creatorFrame    = regexp.MustCompile(`(?m)^created by (\S+).*\n\t(\S+:\d+).*$`)
 	runtimeFunc     = regexp.MustCompile(
@@ -27,7 +27,7 @@ func (c *client) Stacks() []string {
 	if m == nil || m.crashed {
 		return nil
 	}
-	// An empty message asks for the dump. The run is over, so that may take as long as thousands of goroutines need.
+	// An empty message requests a stack dump. The run is over, so allow enough fuel to dump thousands of goroutines.
 	m.message, m.err = nil, nil
 	if m.call(m.stepFn, bootFuel, 0) != nil {
 		return nil
@@ -35,8 +35,8 @@ func (c *client) Stacks() []string {
 	return stackLines(m.stacks, stackLinesMax)
 }
 
-// stackLines turns a dump of runtime.Stack into at most limit lines, and a note if there are more. Goroutines that wait
-// in the same place are listed once, and those that run no code of the client not at all. The result is not nil.
+// stackLines condenses runtime.Stack output to at most limit lines, plus a marker if it was truncated. It merges
+// goroutines with identical stacks and omits goroutines that are not running client code. The result is never nil.
 func stackLines(dump string, limit int) []string {
 	var stacks []string
 	counts := map[string]int{}
@@ -66,12 +66,13 @@ func stackLines(dump string, limit int) []string {
 		}
 	}
 	if len(all) > limit {
-		return append(all[:limit], fmt.Sprintf("[lines left out: %d]", len(all)-limit))
+		return append(all[:limit], fmt.Sprintf("[lines omitted: %d]", len(all)-limit))
 	}
 	return all
 }
 
-// compactFrames puts each stack frame in text on one line. It blanks those of the runtime and of package guest.
+// compactFrames rewrites each stack frame in text as a single line. Frames in the runtime and package guest become
+// empty lines.
 func compactFrames(text string) string {
 	compact := func(text string, pattern *regexp.Regexp, prefix string) string {
 		return pattern.ReplaceAllStringFunc(text, func(frame string) string {

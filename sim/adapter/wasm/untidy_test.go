@@ -13,7 +13,7 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// logOf starts c, delivers the inputs, and returns what the acquire prints. Fault f strikes at its first opportunity.
+// logOf starts c, delivers the inputs, and returns the acquire's output. It injects f at the first opportunity.
 func logOf(t *testing.T, c adapter.Client, f fault.Fault, inputs ...adapter.Input) []string {
 	strikes := func(asked fault.Fault, _ trace.ConnID) bool {
 		if asked != f {
@@ -80,7 +80,7 @@ func TestLeaksDuringARun(t *testing.T) {
 		{"linger", "", ""},
 		{"goroutine", "goroutines", "at main.act.func"},
 		{"keep", "", ""}, // Memory is not measured.
-		{"socket", "sockets", "the first is connection 1"},
+		{"socket", "sockets", "the oldest is connection 1"},
 	} {
 		t.Run(test.key, func(t *testing.T) {
 			require.NoError(t, c.Start(0, &adapter.Setup{Addrs: []string{"a:1"}, Source: &choice.Replay{}}))

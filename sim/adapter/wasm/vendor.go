@@ -2,6 +2,6 @@
 
 package wasm
 
-// The guest [Full] is compiled on demand, so no package imports it, and go mod vendor would leave it out. No build sets
-// the tag of this file, but go mod vendor follows the imports of every file.
+// This import makes go mod vendor include the [Full] guest, which is compiled on demand and not otherwise imported. The
+// file's build tag is never set, but go mod vendor follows imports regardless of tags.
 import _ "ticketing/sim/adapter/wasm/full"

@@ -43,7 +43,7 @@ func TestFailures(t *testing.T) {
 		{"loop", adapter.PropertyHang, "endless loop", "at main.act"},
 		{"flood", adapter.PropertyHang, "endless loop", "at main.act"},
 		{"goroutine", adapter.PropertyCloseLeak, "goroutine", "at main.act.func"},
-		{"timer", adapter.PropertyCloseLeak, "timer", "left after Close"},
+		{"timer", adapter.PropertyCloseLeak, "timer", "still pending after Close"},
 	} {
 		t.Run(test.key, func(t *testing.T) {
 			_, err := perform(t, c, 1, test.key)
@@ -187,7 +187,7 @@ func TestValidity(t *testing.T) {
 
 func TestErrors(t *testing.T) {
 	err := newFaulty(t).Start(0, &adapter.Setup{Source: &choice.Replay{}})
-	require.EqualError(t, err, "the client does not start: no addresses")
+	require.EqualError(t, err, "the client failed to start: no addresses")
 
 	_, err = Build(t.Context(), "./missing")
 	require.ErrorContains(t, err, "cannot compile ./missing")

@@ -1,7 +1,7 @@
-// Package cache keeps compiled code between commands, in the folder ticketing of [os.UserCacheDir].
+// Package cache stores compiled code for reuse by later commands, in the ticketing subdirectory of [os.UserCacheDir].
 //
-// The cache only saves time. An entry is a directory with a checksum of its files. One that is damaged in any way, for
-// example by a process that was killed while it wrote there, is emptied before anybody reads it.
+// The cache is only an optimization. Each entry is a directory with a checksum of its files. A corrupt entry, such as
+// one left by a process that was killed mid-write, is emptied before use.
 package cache
 
 import (
@@ -21,20 +21,21 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// entriesMax is the number of entries that the cache keeps of each kind. An entry takes up to about 60 MB.
+// entriesMax is the maximum number of entries of each kind. An entry takes up to about 60 MB.
 const entriesMax = 8
 
-// Key returns a hash of data, which can serve as the key of an entry.
+// Key hashes data into a cache key.
 func Key(data []byte) uint64 {
 	sum := sha256.Sum256(data)
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// Use calls use with the directory of an entry, to read and to fill. The directory is empty, or exactly as the last
-// call that succeeded has left it. kind is a path with slashes that groups entries. Other processes that want the same
-// entry wait meanwhile.
+// Use locks a cache entry and calls use with its directory, which use may read and write. The directory is either empty
+// or exactly as the last successful call left it. Other processes that need the same entry block until Use returns.
+// kind is a slash-separated path that groups related entries.
 //
-// Use returns the error of use, or one of its own if there is no usable cache. The caller can then do without one.
+// Use returns an error if use fails or the cache is unavailable. The caller can then fall back to working without a
+// cache.
 func Use(ctx context.Context, kind string, key uint64, use func(dir string) error) error {
 	entry, err := create(kind, key)
 	if err != nil {
@@ -56,15 +57,15 @@ func Use(ctx context.Context, kind string, key uint64, use func(dir string) erro
 	if err := use(dir); err != nil {
 		return err
 	}
-	// If the new checksum cannot be saved, the next call empties the entry, and nothing but time is lost.
+	// Failing to save the checksum is harmless: the next call just empties the entry and rebuilds it.
 	if sum, err := checksum(dir); err == nil && sum != string(recorded) {
 		_ = os.WriteFile(sumFile, []byte(sum), 0o600)
 	}
 	return nil
 }
 
-// File returns the contents of the file that build creates or brings up to date, in the entry for kind and key. If that
-// fails, the cache may be what is missing, full or read-only, so File tries once more in a temporary directory.
+// File calls build to create or update a file in the entry for kind and key, and returns the file's contents. On
+// failure it retries once in a temporary directory, in case the cache is missing, full or read-only.
 func File(ctx context.Context, kind string, key uint64, build func(file string) error) (data []byte, err error) {
 	buildIn := func(dir string) (err error) {
 		file := filepath.Join(dir, "output")
@@ -79,14 +80,14 @@ func File(ctx context.Context, kind string, key uint64, build func(file string) 
 
 	dir, err := os.MkdirTemp("", "ticketing")
 	if err != nil {
-		return nil, fmt.Errorf("no place to compile in: %w; set TMPDIR to a writable directory", err)
+		return nil, fmt.Errorf("cannot create a build directory: %w; set TMPDIR to a writable directory", err)
 	}
 	defer os.RemoveAll(dir)
 	err = buildIn(dir)
 	return data, err
 }
 
-// create returns the folder for key, which it creates if necessary. It evicts other entries of the same kind.
+// create returns the directory for key, creating it if necessary, and evicts old entries of the same kind.
 func create(kind string, key uint64) (string, error) {
 	root, err := os.UserCacheDir()
 	if err != nil {
@@ -123,7 +124,8 @@ func checksum(dir string) (string, error) {
 	return fmt.Sprintf("%08x\n", sum.Sum32()), err
 }
 
-// evict removes all but the keep newest entries of dir. It ignores errors, since other processes evict too.
+// evict removes the oldest entries in dir until at most keep remain. It ignores errors because other processes may be
+// evicting concurrently.
 func evict(dir string, keep int) {
 	entries, _ := os.ReadDir(dir)
 	var infos []fs.FileInfo

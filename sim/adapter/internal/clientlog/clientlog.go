@@ -1,5 +1,5 @@
-// Package clientlog turns what a guest or a driver prints into a bounded number of lines that are safe to show, and
-// finds the report of a crash among them.
+// Package clientlog reduces a guest's or driver's output to a bounded number of lines that are safe to display, and
+// locates any crash report in that output.
 package clientlog
 
 import (
@@ -11,21 +11,22 @@ import (
 	"unicode"
 )
 
-// StepBytesMax is how much a client may print in one step. More than that is an endless loop.
+// StepBytesMax is the most a client may print in one step. Exceeding it is treated as an infinite loop.
 const StepBytesMax = 16 << 20
 
 const (
-	runesMax = 500 // of a line
-	keptMax  = 400 // lines of a Log; it exceeds the 208 that can be kept of one step
+	runesMax = 500 // maximum line length
+	keptMax  = 400 // maximum lines in a Log; more than the 208 a single step can add
 
-	// These count lines. A Log keeps stepSpan at either end of a step, and from a headline on.
+	// stepSpan is the number of lines a Log keeps from each end of a step's output and from the start of a crash
+	// report.
 	stepSpan    = 50
-	contextSpan = 4  // before a headline
-	headSpan    = 16 // that a summary has from a headline on
-	tailSpan    = 12 // that a summary has at the end
+	contextSpan = 4  // lines of context kept before a crash report
+	headSpan    = 16 // lines a summary shows from the start of a crash report
+	tailSpan    = 12 // lines a summary shows from the end of the log
 )
 
-// headlines has the words with which runtimes and sanitizers begin the report of a crash.
+// headlines lists phrases that identify the first line of a crash report from a runtime or sanitizer.
 var headlines = []string{
 	"ERROR: AddressSanitizer", "ERROR: LeakSanitizer", "WARNING: ThreadSanitizer", "WARNING: MemorySanitizer",
 	": runtime error: ",                 // UndefinedBehaviorSanitizer
@@ -38,29 +39,29 @@ var headlines = []string{
 	"[BUG] ",                          // Ruby
 }
 
-// framePrefixes start a stack frame of Node.js, .NET, Java and Ruby. The headline of an exception need not have any
-// fixed words there, but it is the line before the first frame.
+// framePrefixes identify stack frames printed by Node.js, .NET, Java and Ruby. Exceptions in these runtimes have no
+// fixed wording, so the line before the first frame is treated as the start of the crash report.
 var framePrefixes = []string{"    at ", "   at ", "\tat ", "\tfrom "}
 
-// A Log holds the latest lines that one process has printed, without the empty ones. The zero value is empty.
+// A Log holds the most recent non-empty lines printed by a process. The zero value is an empty log.
 type Log struct {
 	kept  []line
-	count int // lines so far, kept or not
+	count int // total lines added, including those discarded
 	taken int // the value of count at the latest Take
 
-	// These are numbers of lines.
-	stepStart int   // the first line of the latest step that printed any
-	reports   []int // the first and the last headline of the latest step that printed any
+	// The following fields hold line numbers.
+	stepStart int   // first line of the most recent step that printed anything
+	reports   []int // starts of the first and last crash reports in the most recent step that printed one
 }
 
-// A line has a number, from 0, so that the lines that were left out before it can be counted.
+// A line is a log line with its zero-based number, which is used to count omitted lines.
 type line struct {
 	number int
 	text   string
 }
 
-// Add appends all that the process has printed in one step. The end of a step also ends a line. Of a long output, Add
-// keeps the first and the last 50 lines, and as many from the first and from the last headline of a crash report on.
+// Add appends one step's output. An unterminated last line is treated as complete. If the output is long, Add keeps
+// only its first and last 50 lines, plus the opening 50 lines of its first and last crash reports.
 func (l *Log) Add(output string) {
 	start := l.count
 	reports, count := findReports(output, start)
@@ -83,8 +84,8 @@ func (l *Log) Add(output string) {
 	l.kept = l.kept[max(0, len(l.kept)-keptMax):]
 }
 
-// findReports returns the numbers of the first and the last headline in output, and how many lines that has. The first
-// line has the number start.
+// findReports returns the line numbers where the first and last crash reports in output begin, and the number of
+// non-empty lines in output. Lines are numbered from start.
 func findReports(output string, start int) (reports []int, count int) {
 	found := func(n int) { reports = append(reports[:min(len(reports), 1)], n) }
 	inStack := false
@@ -111,12 +112,12 @@ func nonEmptyLines(output string) iter.Seq[string] {
 	}
 }
 
-// near reports whether line n is one of the span lines from any of starts on, or comes just before them.
+// near reports whether line n is in the range [start-contextSpan, start+span) for any start in starts.
 func near(n int, starts []int, span int) bool {
 	return slices.ContainsFunc(starts, func(start int) bool { return start-contextSpan <= n && n < start+span })
 }
 
-// Take returns the lines that were added since the last call, at most 400. A note stands for those that are left out.
+// Take returns up to 400 of the lines added since the last call. Omitted lines are replaced by a marker.
 func (l *Log) Take() []string {
 	first := len(l.kept)
 	for first > 0 && l.kept[first-1].number >= l.taken {
@@ -127,12 +128,12 @@ func (l *Log) Take() []string {
 	return withGaps(l.kept[first:], from)
 }
 
-// Summary returns what explains the end of the process, in at most 75 lines: the first lines of its crash report, a few
-// before them, and the last lines of all. A note stands for those that are left out in between.
+// Summary returns up to 75 lines that help explain why the process ended: the start of its crash report with a few
+// lines of context, and the end of the log. Omitted lines in between are replaced by a marker.
 //
-// A report starts at a known headline, such as that of a Python traceback. It can be older than the latest step,
-// because a runtime may wait for its threads before it exits. If the latest step that printed anything has no headline,
-// its first line is taken for one as well.
+// A crash report is recognized by its first line, such as the header of a Python traceback. It may come from an earlier
+// step, because a runtime may wait for its threads before exiting. If the most recent step with output contains no
+// recognizable report, the summary also includes the start of that output.
 func (l *Log) Summary() []string {
 	starts := l.reports
 	if len(starts) == 0 || starts[0] < l.stepStart {
@@ -147,11 +148,12 @@ func (l *Log) Summary() []string {
 	return withGaps(shown, shown[0].number)
 }
 
-// withGaps returns the texts of lines, with a note wherever lines are missing from number next on.
+// withGaps returns the text of each line, inserting a marker at every gap in the numbering. next is the first line
+// number expected.
 func withGaps(lines []line, next int) (texts []string) {
 	for _, x := range lines {
 		if x.number > next {
-			texts = append(texts, fmt.Sprintf("[lines left out: %d]", x.number-next))
+			texts = append(texts, fmt.Sprintf("[lines omitted: %d]", x.number-next))
 		}
 		texts = append(texts, x.text)
 		next = x.number + 1
@@ -159,11 +161,11 @@ func withGaps(lines []line, next int) (texts []string) {
 	return texts
 }
 
-// color matches an escape sequence with which a logger sets the color of a terminal.
+// color matches an ANSI color escape sequence.
 var color = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
-// Printable makes a line from a client safe for a terminal. It cuts the line after 500 characters, removes colors, and
-// blanks all other characters that are not printable. The result shares no memory with text.
+// Printable makes a line of client output safe to display in a terminal. It truncates the line to 500 characters,
+// strips color codes, and replaces other unprintable characters with spaces. The result shares no memory with text.
 func Printable(text string) string {
 	short := fmt.Sprintf("%.*s", runesMax, text)
 	if len(short) < len(text) {

@@ -30,7 +30,7 @@ func TestTake(t *testing.T) {
 	l.Add(numbered("line", 1000))
 	taken := l.Take()
 	require.Len(t, taken, 101)
-	require.Equal(t, []string{"line 49", "[lines left out: 900]", "line 950"}, taken[49:52])
+	require.Equal(t, []string{"line 49", "[lines omitted: 900]", "line 950"}, taken[49:52])
 }
 
 func TestBounded(t *testing.T) {
@@ -40,7 +40,7 @@ func TestBounded(t *testing.T) {
 	}
 	taken := l.Take()
 	require.Len(t, taken, keptMax+1)
-	require.Equal(t, "[lines left out: 9600]", taken[0])
+	require.Equal(t, "[lines omitted: 9600]", taken[0])
 }
 
 func TestSummaryHasBothEndsOfAReport(t *testing.T) {

@@ -1,5 +1,5 @@
-// Package leak tells the leaks of a running client from what a correct client may keep. It depends on no clock and no
-// runtime: the adapters supply the measurements.
+// Package leak detects resource leaks in a running client while allowing for the resources a correct client may retain.
+// Adapters supply the measurements, so the package is independent of any clock or runtime.
 package leak
 
 import (
@@ -11,14 +11,13 @@ import (
 )
 
 const (
-	// closeWithin is how long after the end of its connection a socket counts as left behind.
+	// closeWithin is how long a socket may stay open after its connection ends before it counts as abandoned.
 	closeWithin = 10 * trace.Second
-	// socketsSpare is how many of those any client may have, for example in the slots of a pool of fixed size.
+	// socketsSpare is the number of abandoned sockets tolerated in any client, for example in a fixed-size pool.
 	socketsSpare = 8
 )
 
-// Sockets tracks the sockets that a client has not closed although their connections have ended. The zero value has
-// none.
+// Sockets tracks the sockets a client keeps open after their connections end. The zero value is ready to use.
 type Sockets struct {
 	dead []deadSocket // oldest first
 }
@@ -28,49 +27,48 @@ type deadSocket struct {
 	endedAt trace.Time
 }
 
-// Ended notes that a connection has ended, or that its dial has failed, while the client has its socket. now must not
-// be less than in an earlier call.
+// Ended records that a connection ended, or its dial failed, while the client still held the socket. now must not
+// decrease from one call to the next.
 func (s *Sockets) Ended(conn trace.ConnID, now trace.Time) {
 	s.dead = append(s.dead, deadSocket{conn, now})
 }
 
-// Closed notes that the client has closed the socket of a connection, which need not have ended.
+// Closed records that the client closed conn's socket, whether or not the connection had ended.
 func (s *Sockets) Closed(conn trace.ConnID) {
 	s.dead = slices.DeleteFunc(s.dead, func(d deadSocket) bool { return d.conn == conn })
 }
 
-// Check returns a violation of [adapter.PropertyLeak] if too many sockets are left behind, and otherwise nil. calls is
-// the most calls that the client has had at once, and addrs the number of its addresses. A client with a pool may have
-// a connection for each pair of those, and notice that one has ended only when it needs it again.
+// Check returns a violation of [adapter.PropertyLeak] if the client abandoned too many sockets, or nil otherwise. calls
+// is the client's peak number of concurrent calls, and addrs is its number of addresses. The limit includes calls*addrs
+// because a pooling client may keep that many connections and not notice a dead one until it is reused.
 func (s *Sockets) Check(now trace.Time, calls, addrs int) *trace.Failure {
 	limit := socketsSpare + max(1, calls)*addrs
 	if len(s.dead) <= limit || now-s.dead[limit].endedAt < closeWithin {
 		return nil
 	}
-	note := fmt.Sprintf("the client has not closed the sockets of more than %d connections that ended at least %s "+
-		"ago; the first is connection %d", limit, trace.Span(closeWithin), s.dead[0].conn)
+	note := fmt.Sprintf("the client still has open sockets for more than %d connections that ended at least %s "+
+		"ago; the oldest is connection %d", limit, trace.Span(closeWithin), s.dead[0].conn)
 	return &trace.Failure{Property: adapter.PropertyLeak, Site: "sockets", Notes: []string{note}}
 }
 
-// Growth follows the amount of something that a client holds, such as goroutines, from one rest to the next.
-// The zero value has no measurement.
+// Growth tracks a client's use of a resource, such as goroutines, across idle periods. The zero value is ready to use.
 //
-// The first measurement is only the baseline, so it does not matter how much a client needs. Nor does the largest rise
-// count, because a client may set something up on first use, however late that is.
+// The first measurement sets the baseline, so only growth matters, not absolute usage. The single largest increase is
+// also ignored, because a client may initialize something lazily at any point in a run.
 type Growth struct {
 	measured bool
-	expected int // the most that the next measurement can be without a rise
-	sum      int // of all rises
-	largest  int // the largest of them
+	expected int // the next measurement counts as an increase if it exceeds this value
+	sum      int // total of all increases
+	largest  int // largest single increase
 }
 
-// Allow lets the amount grow by n for a good reason, now or later.
+// Allow permits a legitimate increase of n in the next or any later measurement.
 func (g *Growth) Allow(n int) { g.expected += n }
 
-// Excuse keeps the next measurement from counting as a rise.
+// Exempt prevents the next measurement from counting as an increase.
 func (g *Growth) Excuse() { g.measured = false }
 
-// Measure records an amount, and returns the growth so far that nothing explains.
+// Measure records the current usage and returns the total unexplained growth so far.
 func (g *Growth) Measure(amount int) (unexplained int) {
 	if rise := amount - g.expected; g.measured && rise > 0 {
 		g.sum += rise

@@ -16,8 +16,8 @@ BUG = os.environ["DRIVER_BUG"]
 now = time.time if BUG == "wall-clock" else time.monotonic
 held = {}
 kept = []
-listeners = {}  # what a cancel runs, by the OP of its call
-busy = set()  # the connections on which a call waits for its reply
+listeners = {}  # cancellation callbacks, keyed by the call's OP
+busy = set()  # connections with a call awaiting its reply
 
 
 def read_line(conn, header):
@@ -115,7 +115,7 @@ for line in sys.stdin:
         secret = b"" if words[1] == "-" else words[1].encode()
         host, port = words[2].split(":")
         address = host.encode(), int(port)
-    elif words[0] == "cancel":  # With the trait cancel, this driver is good only for calls that have returned.
+    elif words[0] == "cancel":  # This driver handles a cancel correctly only after the call has returned.
         listeners.get(words[1], lambda: None)()
     else:
         _thread.start_new_thread(call, tuple(words))

@@ -14,13 +14,13 @@ import (
 	"ticketing/sim/adapter/wasm/guest"
 )
 
-// A body is the function that Do runs under the lock.
+// A body is the callback that Do runs while holding the lock.
 type body = func(context.Context, *client.Grant) error
 
-// errBody is what every body returns, or panics with.
+// errBody is the error every Do callback returns or panics with.
 var errBody = errors.New("the result of the body")
 
-// acquire takes a lock with Acquire or Do, of the client or of a Retry.
+// acquire takes a lock using a randomly chosen method: Client.Acquire, Client.Do, Retry.Acquire or Retry.Do.
 func (p *process) acquire(ctx context.Context, key string, wait, lease time.Duration) (guest.Grant, trace.Outcome) {
 	p.secretUnique = p.secretUnique && !strings.Contains(key, p.env.Secret)
 	p.monitor.acquireCalled()
@@ -66,16 +66,16 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 type grant struct {
 	*process
 	*client.Grant
-	leave  func() client.Ending // ends the body and waits for its Do; nil unless the body runs
-	ending client.Ending        // the result of its releases so far
-	panics bool                 // the body ends with a panic, so its Do returns no ending
-	ofDo   *watch               // watches the release that Do makes; nil until leave is called
+	leave  func() client.Ending // ends the Do callback and waits for Do; nil unless the callback is running
+	ending client.Ending        // the result of earlier releases of this grant
+	panics bool                 // the callback will panic, so Do will not return an Ending
+	ofDo   *watch               // observes the release made by Do; nil until leave is called
 }
 
 func (g *grant) id() grantID { return grantID{g.Key(), g.Token()} }
 
-// enter runs do in the background. It returns when the body has begun, or else with the error of the acquire. The body
-// ignores its context, and lasts until the workload releases the lock or the client has been closed.
+// enter runs do in the background and returns once its callback starts or the acquire fails. The callback ignores its
+// context and runs until the workload releases the lock or the client is closed.
 func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error) {
 	g.panics = g.oneIn("panic", 4)
 	held, letGo := context.WithCancel(g.open)
@@ -87,15 +87,16 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 		letGo()
 		ending := <-ended
 		if unreleased {
-			// Within one step, the invariants come first. They would report a release that fails without a cause.
+			// Return in a later step so that the missing release is reported first. Within a step, the invariants take
+			// precedence, and they would report only that a release failed for no reason.
 			time.Sleep(time.Millisecond)
 		}
 		return ending
 	}
 
-	var releases int // how many had begun when the body ended
+	var releases int // number of releases started before the callback ended
 	requireRelease := func(how string) {
-		// The function may have released the grant itself.
+		// The callback may have released the grant itself.
 		if g.releases == releases && g.monitor.granted[g.id()] {
 			fail(g.env, adapter.PropertyReports, "Do did not release the lock after its function "+how)
 			unreleased = true
@@ -124,7 +125,7 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 		})
 		switch {
 		case g.Grant == nil && err != nil:
-			letGo() // or its parent would keep the context
+			letGo() // otherwise the parent context would retain held
 			entered <- err
 		case err != errBody || g.panics:
 			fail(g.env, adapter.PropertyReports, "Do does not end as its function did", err)
@@ -137,7 +138,7 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 	return err == nil, err
 }
 
-// endingAfterPanic returns the result of the release that Do has made while it panicked, without making another.
+// endingAfterPanic returns the result of the release Do made while panicking. It never sends another release.
 func (g *grant) endingAfterPanic() (ending client.Ending) {
 	if w := g.ofDo; w != nil && (w.result.Outcome == demux.Released || w.result.Outcome == demux.NotFound) {
 		ending, _ = g.Release(context.Background())
@@ -145,7 +146,7 @@ func (g *grant) endingAfterPanic() (ending client.Ending) {
 	return ending
 }
 
-// endBody makes the function of the Do return, and waits for the Do. w watches the releases of the grant.
+// endBody ends the Do callback and waits for Do to return. w must be watching the grant's releases.
 func (g *grant) endBody(w *watch) client.Ending {
 	leave := g.leave
 	g.leave, g.ofDo = nil, w
@@ -158,7 +159,8 @@ func (g *grant) release(ctx context.Context) trace.Outcome {
 	watch, stop := g.monitor.watch(g.id())
 	defer stop()
 
-	// Usually the function of a Do returns, and leaves the release to Do. Sometimes it makes that itself.
+	// Usually, let the callback return so that Do releases the lock. Occasionally, release it explicitly while the
+	// callback is still running.
 	if g.leave != nil && !g.oneIn("own-release", 4) {
 		ending = g.endBody(watch)
 	} else {
@@ -173,7 +175,7 @@ func (g *grant) release(ctx context.Context) trace.Outcome {
 	case err != nil:
 		g.explain(ctx, "release", g.Key(), err)
 		return g.outcomeOf(err)
-	case ending == client.NotEnded: // Do does not say why
+	case ending == client.NotEnded: // Do does not report why its release failed
 		return trace.Failed
 	case g.ending != client.NotEnded && ending != g.ending:
 		fail(g.env, adapter.PropertyReports, "releases of one grant end differently", g.ending, ending)
@@ -182,7 +184,7 @@ func (g *grant) release(ctx context.Context) trace.Outcome {
 	}
 
 	g.ending = ending
-	if g.leave != nil { // The function has released its grant, so Do has nothing left to do.
+	if g.leave != nil { // the grant was released during the callback, so Do has nothing left to release
 		if again := g.endBody(watch); again != ending && !g.panics {
 			fail(g.env, adapter.PropertyReports, "Do ends a grant differently than its function has", ending, again)
 		}

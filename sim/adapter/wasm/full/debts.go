@@ -6,32 +6,32 @@ import (
 	"ticketing/client/demux"
 )
 
-// debts works out whether Close has given up a release that it owed. It goes by the calls that the core gets and by
-// their results, and does not believe the core's count in Effect.Undone.
+// A releaseTracker determines whether Close abandoned a release it was required to make. It works from the core's calls
+// and their results instead of trusting the core's own count, Effect.Unreleased.
 //
-// Those do not show what has become of an orphan. If there has been one, an error that only the count explains is
-// accepted too. The policy checks that count against the trace whenever the core is simulated alone.
+// Calls and results do not reveal what happened to orphans, so when orphans are involved, the tracker falls back on the
+// core's count. The policy checker verifies that count against the trace when the core is simulated on its own.
 type debts struct {
 	calls    map[demux.OpID]demux.Input // the acquires and releases that the core has not completed
-	promised map[grantID]bool           // the grants of Do whose release is still to come
-	failed   map[grantID]bool           // those whose release has failed since Close, and has had no reply since
+	promised map[grantID]bool           // grants that Do has yet to release
+	failed   map[grantID]bool           // grants whose release failed during Close, with no reply since
 
 	closing, closed bool
-	orphans         bool // the lane has had an entry since Close
-	unsure          bool // a grant may be owed that is in neither set
-	reported        bool // the core's count is not 0
+	orphans         bool // the release lane was non-empty at some point during Close
+	unsure          bool // a grant missing from promised and failed may still need a release
+	reported        bool // the core reported a nonzero Effect.Unreleased
 }
 
 func newDebts() debts {
 	return debts{calls: map[demux.OpID]demux.Input{}, promised: map[grantID]bool{}, failed: map[grantID]bool{}}
 }
 
-// unpaid reports whether Close, which has returned, has given up a release that it owed.
+// abandoned reports whether Close abandoned a required release. Call it only after Close returns.
 func (d *debts) unpaid() bool {
 	return len(d.promised)+len(d.failed) > 0 || (d.orphans || d.unsure) && d.reported
 }
 
-// step takes in a step of the core.
+// step updates the tracker with one step of the core.
 func (d *debts) step(core *demux.Machine, in *demux.Input, effects []demux.Effect) {
 	if d.closed {
 		return
@@ -42,12 +42,12 @@ func (d *debts) step(core *demux.Machine, in *demux.Input, effects []demux.Effec
 	case demux.InputClose:
 		d.closing = true
 	case demux.InputReceived:
-		// A grant may enter the lane, and be given up with it in the same step.
+		// A single step can add a grant to the release lane and then discard the lane, so assume there was an orphan.
 		closes := func(e demux.Effect) bool { return e.Kind == demux.EffectClose }
 		d.orphans = d.orphans || d.closing && slices.ContainsFunc(effects, closes)
 	default:
 	}
-	// Before Close, only the present lane matters.
+	// Before Close, track only the release lane's current state. During Close, the flag stays set.
 	d.orphans = d.orphans && d.closing || core.Sizes().Lane > 0
 
 	for i := range effects {
@@ -57,7 +57,7 @@ func (d *debts) step(core *demux.Machine, in *demux.Input, effects []demux.Effec
 	}
 }
 
-// complete takes in the result e of a call, in the step with the input in.
+// complete records the call result e, which the core produced while handling in.
 func (d *debts) complete(e *demux.Effect, in *demux.Input) {
 	call := d.calls[e.Op]
 	delete(d.calls, e.Op)
@@ -68,7 +68,8 @@ func (d *debts) complete(e *demux.Effect, in *demux.Input) {
 		d.closed, d.reported = true, e.Undone > 0
 	case e.Outcome == demux.Granted && call.Promised:
 		grant.token = e.Token
-		// A faulty node can give one grant to two calls of Do. It is then open which of them a release belongs to.
+		// A faulty node can give the same grant to two Do calls, which makes it ambiguous which call a release belongs
+		// to.
 		d.unsure = d.unsure || d.promised[grant]
 		d.promised[grant] = true
 	case call.Kind != demux.InputRelease:
@@ -79,7 +80,7 @@ func (d *debts) complete(e *demux.Effect, in *demux.Input) {
 		delete(d.promised, grant)
 	case !d.closing:
 	case e.Cause == demux.CauseClosed && e.Op == in.Op:
-		d.unsure = true // It may have come when the draining was over, and then it was not owed.
+		d.unsure = true // if the release arrived after draining finished, Close was not required to send it
 	default:
 		d.failed[grant] = true
 	}

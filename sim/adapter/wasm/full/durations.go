@@ -74,7 +74,7 @@ func (m *monitor) checkDurations(in *demux.Input) {
 	}
 }
 
-// checkWait requires that an attempt reaches the core with the remainder of its caller's wait. The simulator cannot
+// checkWait verifies that an attempt reaches the core with the remainder of its caller's wait. The simulator cannot
 // check this precisely, because the contract allows a client to round a wait either way.
 func (m *monitor) checkWait(in *demux.Input, b *budget) {
 	// Preemption or a late timer can delay an attempt after the client computed its wait. The upper bound therefore

@@ -10,7 +10,7 @@ import (
 	"ticketing/sim/adapter/wasm/guest"
 )
 
-// explain tells the simulator the cause that err gives for the failure of a call. op and key are what err must name.
+// explain reports the cause of a failed call to the simulator. It also checks that err names the right op and key.
 func (p *process) explain(ctx context.Context, op, key string, err error) {
 	if err == nil {
 		return
@@ -20,7 +20,7 @@ func (p *process) explain(ctx context.Context, op, key string, err error) {
 	}
 
 	switch {
-	case errors.Is(err, client.ErrBusy): // it also matches the context that tries.stop has cancelled
+	case errors.Is(err, client.ErrBusy): // checked first, because attempts.stop makes it match context.Canceled too
 	case errors.Is(err, client.ErrFull):
 		guest.Explain(ctx, trace.CauseFull)
 	case errors.Is(err, client.ErrClosed):
@@ -30,10 +30,10 @@ func (p *process) explain(ctx context.Context, op, key string, err error) {
 	case errors.Is(err, context.Canceled):
 		guest.Explain(ctx, trace.CauseCancelled)
 	case errors.Is(err, context.DeadlineExceeded) && errors.Is(err, client.ErrNotSent):
-		// A request that was sent can also fail because the reply to another one is overdue.
+		// Require ErrNotSent, because a sent request can also time out when another request's reply is overdue.
 		guest.Explain(ctx, trace.CauseDeadline)
 	}
 }
 
-// endingCauses has what each ending says about a grant that was not found.
+// endingCauses maps each Ending to the cause it implies for a NotFound outcome.
 var endingCauses = map[client.Ending]trace.Cause{client.Lost: trace.CauseExpired, client.Gone: trace.CauseResent}

@@ -8,12 +8,12 @@ import (
 	"strings"
 )
 
-// A logHandler writes each record as one line, at every level. It omits the time, which the trace has. In
-// WebAssembly, [slog.TextHandler] is slow enough to show in the time of a sweep.
+// A logHandler writes records of all levels, one per line. It omits timestamps, which the trace already provides. It
+// replaces [slog.TextHandler], which is slow enough under WebAssembly to lengthen sweeps noticeably.
 type logHandler struct {
 	out     io.Writer
-	records *int   // counts the records
-	attrs   []byte // the text of those from WithAttrs
+	records *int   // number of records written
+	attrs   []byte // preformatted attributes from WithAttrs
 }
 
 // Enabled implements [slog.Handler].
@@ -39,7 +39,7 @@ func (h *logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return &logHandler{out: h.out, records: h.records, attrs: text}
 }
 
-// WithGroup implements [slog.Handler]. The names of groups are not shown.
+// WithGroup implements [slog.Handler]. Group names are ignored.
 func (h *logHandler) WithGroup(string) slog.Handler { return h }
 
 func appendAttr(line []byte, a slog.Attr) []byte {

@@ -2,8 +2,8 @@ package main
 
 import _ "unsafe" // for go:linkname
 
-// slogIgnorePC keeps package slog from walking the stack for the source line of each record. No record shows that, and
-// in WebAssembly the walk costs several percent of a sweep.
+// slogIgnorePC stops package slog from walking the stack to find each record's source line. Source lines are never
+// printed, and under WebAssembly the walk adds several percent to a sweep's running time.
 //
 //go:linkname slogIgnorePC log/slog/internal.IgnorePC
 var slogIgnorePC bool

@@ -2,25 +2,25 @@
 //
 //	ticketsim sweep --client full
 //
-// Each call of the workload goes through Acquire or Do, of the client or of a Retry. The client logs to stderr, at the
-// level Debug.
+// Each workload call goes through Acquire or Do, either directly or via a Retry. The client logs to stderr at Debug
+// level.
 //
-// The simulator checks it from the outside like any other client. The guest adds what is visible only inside:
+// The simulator checks the client's external behavior as it does for any other client. This guest also checks
+// properties that are visible only from inside the process:
 //
-//   - Each public option reaches the core, and the client calls its Logger and its Trace.
-//   - The I/O loop keeps the contract of demux.Core.
-//   - Callers get what the core decided, and concurrent releases of a grant agree.
-//   - An error matches one outcome, whatever the cause of its context matches.
-//   - Do ends as its function does, and releases the lock first, unless the function has done that.
+//   - Every public option reaches the core, and the client calls its Logger and Trace hooks.
+//   - The I/O loop honors the demux.Core contract.
+//   - Callers receive the core's results, and concurrent releases of a grant agree.
+//   - Every error matches exactly one outcome, regardless of the context's cancellation cause.
+//   - Do propagates its callback's error or panic. It releases the lock first, unless the callback already did.
 //   - Each attempt requests its caller's lease and remaining wait, both rounded up to whole seconds.
-//   - Retry uses up its tries or its wait before it gives up, and goes beyond neither.
-//   - Close waits for the function of a Do, and says so if that takes too long.
-//   - A release ignores a context that is done before the call.
+//   - Retry exhausts its attempts or its wait before giving up, and exceeds neither.
+//   - Close waits for running Do callbacks and returns an error if they take too long.
+//   - A release proceeds even if its context is already done.
 //   - With TLS, the client accepts a node's certificate if and only if it is valid for that node.
-//   - Nothing piles up during a run, and nothing is left after Close.
-//   - Close returns an error if and only if it has given up a release, as far as the inputs and results of the core
-//     show that.
-//   - No log or error contains the secret.
+//   - No resources accumulate during a run or outlive Close.
+//   - Close returns an error if and only if it abandoned a release, as far as the core's inputs and results reveal.
+//   - No log record or error contains the secret.
 package main
 
 import (
@@ -47,52 +47,52 @@ import (
 	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
-// traits describe the I/O loop, and package wasm adds the limits of the core and the pause of a Retry.
+// traits describes the I/O loop only. Package wasm adds the core's limits and Retry's pause.
 var traits = trace.Traits{
 	Slack:    250 * time.Millisecond, // after a failed write, the loop keeps reading for 250 ms
 	Shutdown: true,
 }
 
 const (
-	// Only tlsShare of tlsOutOf processes have TLS, which is slow.
+	// TLS is slow, so only tlsShare out of every tlsOutOf processes use it.
 	tlsShare, tlsOutOf = 6, 128
-	// Only one process in this many has its log searched for the secret.
+	// On average, one in logOneIn processes has its log searched for the secret.
 	logOneIn = 4
 )
 
 func main() {
-	// Do once, before the snapshot, what would otherwise slow down every run.
+	// Do expensive initialization once, before the snapshot, instead of in every run.
 	authority()
 	json.Unmarshal([]byte("{}"), new(demux.Options))
 
 	guest.Main(traits, start)
 }
 
-// A process is one client and the checks around it.
+// A process holds one client and the state needed to check it.
 type process struct {
 	env     *guest.Env
 	client  *client.Client
 	monitor *monitor
-	open    context.Context // ends when the client has been closed
+	open    context.Context // cancelled once the client is closed
 	closed  context.CancelFunc
 
 	secretUnique bool // the secret cannot appear by chance, or as part of a key or an address
-	releases     int  // how many releases the client has begun
-	records      int  // how many it has logged
-	tries        int  // of each Retry
+	releases     int  // number of releases the client started
+	records      int  // number of records the client logged
+	tries        int  // maximum attempts per Retry
 
-	// bodies has the grants whose function of Do has begun, and has not been told by the workload to return.
+	// bodies lists the grants whose Do callback is running and has not yet been told to return.
 	bodies []*grant
 
-	closeGrace  time.Duration // of the client
+	closeGrace  time.Duration // the client's CloseGrace option
 	closeCalled time.Time     // when Close was first called
-	closes      closeCall     // how often Close was called
+	closes      closeCall     // number of calls to Close
 }
 
 func start(env *guest.Env) (*guest.Client, error) {
 	var tuning demux.Options
 	if err := json.Unmarshal(env.Tuning, &tuning); err != nil {
-		return nil, fmt.Errorf("this guest runs only as the client named full: %w", err)
+		return nil, fmt.Errorf("this guest must be run with --client full: %w", err)
 	}
 	m := newMonitor(env)
 
@@ -126,13 +126,13 @@ func start(env *guest.Env) (*guest.Client, error) {
 
 func (p *process) oneIn(name string, n int) bool { return p.env.Choose(name, n) == n-1 }
 
-// A closeCall numbers the calls of Close, from 1.
+// A closeCall is the 1-based sequence number of a call to Close.
 type closeCall int
 
-// String is a note for a report.
-func (n closeCall) String() string { return fmt.Sprintf("that is call %d of Close", int(n)) }
+// String formats n as a note for a failure report.
+func (n closeCall) String() string { return fmt.Sprintf("in Close call %d", int(n)) }
 
-// close closes the client while another goroutine uses it, and checks that it is empty afterwards.
+// close closes the client, sometimes while another goroutine is using it, and checks that nothing is left afterward.
 func (p *process) close() {
 	defer p.closed()
 	if p.closeCalled.IsZero() {
@@ -149,11 +149,12 @@ func (p *process) close() {
 		})
 		impatient, cancel := context.WithTimeout(ctx, time.Millisecond)
 		p.closes++
-		p.client.Close(impatient) // may give up
+		p.client.Close(impatient) // may time out
 		cancel()
 	}
 
-	// The simulator may close the client twice at once, and so may the code above.
+	// Number the call for failure reports, because it may overlap with the Close above or with another from the
+	// simulator.
 	p.closes++
 	which := p.closes
 	switch err := p.client.Close(ctx); {
@@ -179,13 +180,13 @@ func (p *process) close() {
 	}
 }
 
-// isBodyRunning reports whether the function of a Do is running with a lock that is still to be released. That is not
-// so if a faulty node has given the same grant to another caller, who has released it.
+// isBodyRunning reports whether a Do callback is running with a lock that has not been released. The lock may be
+// released already if a faulty node gave the same grant to another caller.
 func (p *process) isBodyRunning() bool {
 	return slices.ContainsFunc(p.bodies, func(g *grant) bool { return p.monitor.granted[g.id()] })
 }
 
-// outcomeOf returns the outcome of a call that was neither granted nor released.
+// outcomeOf returns the outcome of an unsuccessful call. A nil error means the wait timed out.
 func (p *process) outcomeOf(err error) trace.Outcome {
 	if err == nil {
 		return trace.TimedOut
@@ -205,7 +206,7 @@ func (p *process) outcomeOf(err error) trace.Outcome {
 	return outcome
 }
 
-// errorOutcomes has the outcome for which each error of package client stands.
+// errorOutcomes maps the client's sentinel errors to outcomes.
 var errorOutcomes = [...]struct {
 	err     error
 	outcome trace.Outcome
@@ -225,7 +226,7 @@ func (p *process) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// fail reports a violation of property. Only the details may vary with the seed.
+// fail reports a violation of property. problem becomes part of the failure ID, so only details may vary with the seed.
 func fail(env *guest.Env, property, problem string, details ...any) {
 	notes := []string{problem}
 	for _, d := range details {

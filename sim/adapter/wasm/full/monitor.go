@@ -14,29 +14,29 @@ import (
 	"ticketing/sim/adapter/wasm/guest"
 )
 
-// A monitor watches the steps of a client's core, and checks the I/O loop against them. It needs no locks,
-// since this package is never preempted.
+// A monitor observes each step of a client's core and checks that the I/O loop behaves accordingly. It needs no locks
+// because this package is never preempted.
 type monitor struct {
 	env *guest.Env
 
 	due     time.Time   // the core's deadline, or zero
-	alarm   *time.Timer // fires at due, as the loop's timer should; the simulator may deliver both late
-	alarmAt time.Time   // when it fired, if no step has followed yet, and otherwise zero
+	alarm   *time.Timer // fires at due, as the I/O loop's timer should; the simulator may delay both
+	alarmAt time.Time   // when alarm fired; reset to zero by the next step
 
 	conns   map[demux.Generation]*connState // connections between EffectDial and InputClosed
-	writes  []uint32                        // checksums of the writes that the transport has yet to see
-	streams int                             // connections of the transport that are dialing or open
+	writes  []uint32                        // checksums of writes that have not reached the transport yet
+	streams int                             // number of transport connections dialing or open
 
-	// pieceMax is the most bytes that the transport gets at once. A longer write of the core reaches it in pieces.
+	// pieceMax is the largest single write the transport receives. Longer writes from the core arrive in pieces.
 	pieceMax int
 
 	callers   int                    // calls to Acquire in progress
 	budgets   map[tag]*budget        // one for each call in progress
-	acquires  map[demux.OpID]string  // the keys of the acquires that the core has not completed
-	decisions []decision             // results that the core has produced and no caller has returned
-	watched   []*watch               // one for each release of the workload in progress
-	releases  map[demux.OpID]grantID // the grants of the releases that the core has not completed
-	granted   map[grantID]bool       // those that callers have got, and of which no release has been answered
+	acquires  map[demux.OpID]string  // keys of the acquires pending in the core
+	decisions []decision             // results produced by the core but not yet returned to a caller
+	watched   []*watch               // one for each workload release in progress
+	releases  map[demux.OpID]grantID // grants whose releases are pending in the core
+	granted   map[grantID]bool       // grants given to callers that have not yet received a release reply
 
 	opened  bool // a connection has opened
 	closing bool // the core received InputClose
@@ -45,20 +45,21 @@ type monitor struct {
 
 type connState struct{ opened, writing bool }
 
-// A grantID identifies a grant. The token alone does not: a node that forges replies can give one to several keys.
+// A grantID identifies a grant. The token alone is not enough, because a node that forges replies can reuse a token for
+// several keys.
 type grantID struct {
 	key   string
 	token uint64
 }
 
-// A watch records how the core has last completed a release of a grant.
+// A watch records the core's most recent result for a release of the given grant.
 type watch struct {
 	grant  grantID
-	result demux.Effect // zero if it has completed none
+	result demux.Effect // zero if no release has completed
 }
 
-// writesMax bounds monitor.writes, which would otherwise grow throughout a run. Only a connection that ends can leave
-// an entry behind, and the transport sees its write soon or never.
+// writesMax bounds monitor.writes, which would otherwise accumulate entries from connections that ended mid-write.
+// Dropping the oldest entry is safe, because a write reaches the transport either promptly or not at all.
 const writesMax = 256
 
 // A decision is the result of an acquire.
@@ -105,9 +106,11 @@ func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, eff
 	}
 }
 
-// checkTime checks that the loop has not slept through the core's deadline, and sets the alarm for the next.
+// checkTime checks that the I/O loop did not sleep through the core's deadline, then sets the alarm for the next
+// deadline.
 func (m *monitor) checkTime(now, next demux.Time) {
-	// The loop may have been preempted until this instant, or a goroutine that held its mutex.
+	// Allow a late tick if a preempted goroutine just resumed. It may have been the I/O loop, or it may have held the
+	// loop's mutex.
 	excused := time.Now().Equal(m.env.Resumed())
 	if late := time.Since(m.alarmAt); !m.alarmAt.IsZero() && late > 0 && !excused {
 		fail(m.env, adapter.PropertyIOLoop, "the core gets a tick late", late)
@@ -122,7 +125,7 @@ func (m *monitor) checkTime(now, next demux.Time) {
 	}
 }
 
-// checkInput records an input, and returns how it breaks the contract of [demux.Core], or "".
+// checkInput records an input and describes how it violates the [demux.Core] contract. It returns "" for a valid input.
 func (m *monitor) checkInput(in *demux.Input) string {
 	switch c := m.conns[in.Gen]; {
 	case in.Kind == demux.InputAcquire:
@@ -188,7 +191,7 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 	}
 }
 
-// writing checks that the core asked for a write that has reached the transport.
+// writing checks that data reaching the transport matches a write the core requested.
 func (m *monitor) writing(data []byte) {
 	i := slices.Index(m.writes, checksum(data))
 	if i < 0 {
@@ -204,7 +207,7 @@ func checksum(data []byte) uint32 {
 	return h.Sum32()
 }
 
-// watch records the results of the releases of a grant, until stop is called.
+// watch records the results of a grant's releases until stop is called.
 func (m *monitor) watch(grant grantID) (w *watch, stop func()) {
 	w = &watch{grant: grant}
 	m.watched = append(m.watched, w)
@@ -213,7 +216,8 @@ func (m *monitor) watch(grant grantID) (w *watch, stop func()) {
 
 func (m *monitor) acquireCalled() { m.callers++ }
 
-// acquireReturned checks that callers get exactly the results of the core. Only NotSent can arise outside the core.
+// acquireReturned checks that callers receive exactly the results the core produced. Only NotSent can originate outside
+// the core.
 func (m *monitor) acquireReturned(d decision) {
 	if i := slices.Index(m.decisions, d); i >= 0 {
 		m.decisions = slices.Delete(m.decisions, i, i+1)
@@ -227,7 +231,7 @@ func (m *monitor) acquireReturned(d decision) {
 	}
 }
 
-// closed checks the state in which Close has returned. which says, for a report, which call of Close that is.
+// closed checks that no connections remain after Close returns. The argument identifies the call in failure reports.
 func (m *monitor) closed(which closeCall) {
 	if len(m.conns) > 0 || m.streams > 0 {
 		fail(m.env, adapter.PropertyCloseLeak, "Close returns before all connections have ended", which)

@@ -17,14 +17,14 @@ import (
 	"ticketing/sim/adapter/wasm/guest"
 )
 
-// tlsRecordMax is the most bytes of plaintext in a record (RFC 8446, section 5.1). The server forwards each record by
-// itself.
+// tlsRecordMax is the maximum plaintext size of a TLS record (RFC 8446, section 5.1). The server forwards each record
+// separately.
 const tlsRecordMax = 1 << 14
 
-// tlsKey is the key of every certificate.
+// tlsKey is the private key shared by all certificates.
 var tlsKey = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 
-// authority returns the certificate that the client trusts.
+// authority returns the CA certificate the client trusts.
 var authority = sync.OnceValue(func() *x509.Certificate {
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: "authority"}, IsCA: true, BasicConstraintsValid: true, NotAfter: validUntil(),
@@ -46,16 +46,16 @@ func issue(template, issuer *x509.Certificate) tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: tlsKey}
 }
 
-// tlsNodes plays the TLS servers of all nodes for one process. TLS ends inside the guest because the simulator has to
-// read the frames.
+// tlsNodes acts as the TLS server for every node a process connects to. TLS is terminated inside the guest because the
+// simulator needs to read the frames in plaintext.
 type tlsNodes struct {
 	env        *guest.Env
-	sharedName string                 // the name in the certificates of all nodes; if it is empty, each has its own
-	configs    map[string]*tls.Config // by name
+	sharedName string                 // the name in every node's certificate; if empty, each node has its own
+	configs    map[string]*tls.Config // keyed by server name
 	modern     bool                   // the next handshake uses TLS 1.3
 }
 
-// newTLSNodes returns the servers, and the configuration of a client that trusts them.
+// newTLSNodes returns the TLS servers and a client configuration that trusts them.
 func newTLSNodes(env *guest.Env) (*tlsNodes, *tls.Config) {
 	n := &tlsNodes{env: env, configs: map[string]*tls.Config{}, modern: env.Choose("tls-1.3", 4) == 0}
 	if env.Choose("tls-own-names", 4) == 0 {
@@ -66,13 +66,13 @@ func newTLSNodes(env *guest.Env) (*tlsNodes, *tls.Config) {
 		ServerName:                  n.sharedName,
 		CurvePreferences:            []tls.CurveID{tls.X25519},
 		ClientSessionCache:          tls.NewLRUClientSessionCache(len(env.Addrs)),
-		DynamicRecordSizingDisabled: true, // only a write of more than tlsRecordMax bytes is divided
+		DynamicRecordSizingDisabled: true, // split only writes larger than tlsRecordMax
 	}
 	client.RootCAs.AddCert(authority())
 	return n, client
 }
 
-// nameOf returns the name in the certificate of the node at addr.
+// nameOf returns the certificate name for the node at addr.
 func (n *tlsNodes) nameOf(addr string) string {
 	if n.sharedName != "" {
 		return n.sharedName
@@ -83,8 +83,8 @@ func (n *tlsNodes) nameOf(addr string) string {
 	return addr
 }
 
-// config returns the configuration of a server with a valid certificate for name. At most the first handshake of a
-// process uses TLS 1.3. The others use TLS 1.2, which resumes a session without the arithmetic that makes them slow.
+// config returns a server configuration with a valid certificate for name. Only a process's first handshake may use TLS
+// 1.3. Later handshakes use TLS 1.2, which can resume a session without slow public-key operations.
 func (n *tlsNodes) config(name string) *tls.Config {
 	config := n.configs[name]
 	if config == nil {
@@ -99,10 +99,11 @@ func (n *tlsNodes) config(name string) *tls.Config {
 	return config
 }
 
-// faulty is the part of a connection of package guest that draws its faults.
+// A faultInjector decides when to inject faults on a connection. Connections from package guest implement it.
 type faulty interface{ Strikes(fault.Fault) bool }
 
-// terminate returns a connection to the TLS server of the node at addr, which forwards to plain.
+// terminate starts a TLS server for the node at addr and returns a connection to it. The server forwards decrypted
+// traffic to plain.
 func (n *tlsNodes) terminate(plain net.Conn, addr string, faults faulty) net.Conn {
 	fromClient, toServer := io.Pipe()
 	fromServer, toClient := io.Pipe()
@@ -110,7 +111,7 @@ func (n *tlsNodes) terminate(plain net.Conn, addr string, faults faulty) net.Con
 	serverEnd := newPipeConn(plain, fromClient, toClient)
 
 	c.server.Go(func() {
-		// The server answers only once the node has sent something. So the handshake stalls if the node is silent, and
+		// Wait for the node's first byte before responding, so that the handshake stalls if the node is silent and
 		// fails if the node hangs up.
 		fromNode := bufio.NewReader(plain)
 		var server *tls.Conn
@@ -135,7 +136,8 @@ func (n *tlsNodes) terminate(plain net.Conn, addr string, faults faulty) net.Con
 	return c
 }
 
-// accept performs the handshake of the server with the given name, or makes it fail.
+// accept performs the server side of a TLS handshake for the given name. If fails is set, it deliberately breaks the
+// handshake.
 func (n *tlsNodes) accept(conn net.Conn, name string, fails bool) (*tls.Conn, error) {
 	if fails {
 		return nil, n.failHandshake(conn, name)
@@ -145,7 +147,8 @@ func (n *tlsNodes) accept(conn net.Conn, name string, fails bool) (*tls.Conn, er
 		if hello.ServerName != name {
 			fail(n.env, adapter.PropertyReports, "the client expects the certificate of another name than the node's",
 				"it expects "+hello.ServerName, "the node is "+name)
-			// Within one step, the invariants come first. They would report a connection that is closed without a cause.
+			// Continue in a later step so that this failure is reported first. Within a step, the invariants take
+			// precedence, and they would report only that a connection was closed for no reason.
 			time.Sleep(time.Millisecond)
 		}
 		return config, nil
@@ -153,21 +156,21 @@ func (n *tlsNodes) accept(conn net.Conn, name string, fails bool) (*tls.Conn, er
 	return server, server.Handshake()
 }
 
-// failHandshake breaks a handshake in one of several ways, and returns an error for the connection.
+// failHandshake breaks a handshake in a randomly chosen way and returns the error to close the connection with.
 func (n *tlsNodes) failHandshake(conn net.Conn, name string) error {
 	config := &tls.Config{SessionTicketsDisabled: true}
 	switch n.env.Choose("tls-failure", 5) {
 	case 0: // the server hangs up
 		return io.EOF
-	case 1: // the server has no certificate, and sends an alert
+	case 1: // the server has no certificate and sends an alert
 	case 2: // the server does not speak TLS
 		conn.Read(make([]byte, flightMax))
 		conn.Write([]byte("HTTP/1.0 400 Bad Request\r\n\r\n"))
 		return io.EOF
-	case 3: // the certificate has another name
+	case 3: // the certificate is for the wrong name
 		template := &x509.Certificate{DNSNames: []string{"stranger"}, NotAfter: validUntil()}
 		config.Certificates = []tls.Certificate{issue(template, authority())}
-	case 4: // the certificate is signed by nobody but itself
+	case 4: // the certificate is self-signed
 		template := &x509.Certificate{DNSNames: []string{name}, NotAfter: validUntil()}
 		config.Certificates = []tls.Certificate{issue(template, template)}
 	}
@@ -177,7 +180,7 @@ func (n *tlsNodes) failHandshake(conn net.Conn, name string) error {
 	return io.EOF
 }
 
-// flightMax is more than either side writes at once during a handshake.
+// flightMax is an upper bound on the size of a single write during a TLS handshake.
 const flightMax = 4096
 
 // A pipeConn is a connection whose reads and writes are diverted to pipes.
@@ -185,8 +188,8 @@ type pipeConn struct {
 	net.Conn
 	in  *io.PipeReader
 	out *io.PipeWriter
-	// buffered takes all of a flight out of in. Otherwise one side could write an alert while the other is still
-	// writing, and both would block.
+	// buffered consumes each handshake write in full. Without it, one side could send an alert while the other is still
+	// writing, and the two would deadlock.
 	buffered *bufio.Reader
 }
 
@@ -202,25 +205,25 @@ type clientEnd struct {
 	pipeConn
 	secured bool // the server has finished the handshake
 	closing sync.Once
-	server  sync.WaitGroup // the goroutines that forward
+	server  sync.WaitGroup // tracks the forwarding goroutines
 }
 
-// Write returns only once the server has forwarded p, so that stalls and errors of the network reach the client.
+// Write blocks until the server has forwarded p, so that the client sees network stalls and errors.
 func (c *clientEnd) Write(p []byte) (int, error) {
 	n, err := c.out.Write(p)
 	if err == nil && c.secured { // during the handshake, the server may reply before it reads again
-		_, err = c.out.Write(nil) // waits for the next read
+		_, err = c.out.Write(nil) // blocks until the server's next read
 	}
 	return n, err
 }
 
-// Close may be called concurrently, by the client and by an interrupted handshake.
+// Close is safe for concurrent use, because both the client and an interrupted handshake may call it.
 func (c *clientEnd) Close() error {
 	c.closing.Do(func() {
 		c.Conn.Close()
 		c.in.Close()
 		c.out.Close()
-		c.server.Wait() // or they would count as leaks of the client
+		c.server.Wait() // otherwise the server's goroutines would be reported as client leaks
 	})
 	return nil
 }

@@ -9,11 +9,11 @@ import (
 	"ticketing/sim/adapter/wasm/guest"
 )
 
-// A transport provides no more than client.Options.Dial requires.
+// A transport dials connections that provide only the minimum required by client.Options.Dial.
 type transport struct {
 	env     *guest.Env
 	monitor *monitor
-	kernel  bool      // a failed write reports how many bytes were sent; otherwise it reports none
+	kernel  bool      // whether a failed write reports the number of bytes sent rather than 0
 	tls     *tlsNodes // nil without TLS
 }
 
@@ -32,14 +32,14 @@ func (t *transport) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return s, nil
 }
 
-// A stream is a connection of a transport.
+// A stream is a connection created by a transport.
 type stream struct {
 	net.Conn
 	*transport
 	closed bool
 }
 
-// KernelStream tells the client whether it can trust the count of a failed write.
+// KernelStream reports whether the client can trust the byte count returned by a failed write.
 func (s *stream) KernelStream() bool { return s.kernel }
 
 func (s *stream) Write(p []byte) (int, error) {
@@ -53,7 +53,7 @@ func (s *stream) Write(p []byte) (int, error) {
 
 func (s *stream) Close() error {
 	err := s.Conn.Close()
-	if !s.closed { // whatever the error
+	if !s.closed { // count the stream as closed even if Close failed
 		s.closed = true
 		s.monitor.streams--
 	}

@@ -8,22 +8,22 @@ import (
 	"ticketing/client"
 )
 
-// tries follows the tries of one acquire, as the Trace hook reports them. Only a Retry makes more than one.
+// attempts tracks one acquire's attempts as reported by the Trace hook. Only a Retry makes more than one attempt.
 type tries struct {
 	count  int
-	called time.Time // before the call, and so no later than the start of its wait
-	first  time.Time // the start of the first try, and so no earlier than that
-	ended  time.Time // the end of the latest try
-	paused time.Time // the end of the try before the latest
+	called time.Time // just before the call; a lower bound on when the wait began
+	first  time.Time // start of the first attempt; an upper bound on when the wait began
+	ended  time.Time // end of the latest attempt
+	paused time.Time // end of the previous attempt
 
-	// stop ends the context of a Retry at the first B, and is otherwise nil. To the simulator, all tries are one call,
-	// which the rule busy ends there.
+	// stop cancels a Retry's context at the first busy reply (B). The simulator sees all attempts as a single call, and
+	// a busy reply must end that call (rule busy). stop is nil if the acquire does not use a Retry.
 	stop context.CancelCauseFunc
 }
 
 type triesKey struct{}
 
-// watchTries returns the context for an acquire, and what will be known of its tries.
+// watchAttempts returns a context for an acquire and a tracker that records the attempts made with it.
 func watchTries(ctx context.Context, retries bool) (context.Context, *tries) {
 	t := &tries{called: time.Now()}
 	if retries {
@@ -32,7 +32,7 @@ func watchTries(ctx context.Context, retries bool) (context.Context, *tries) {
 	return context.WithValue(ctx, triesKey{}, t), t
 }
 
-// traceRequest is a [client.Trace]. It counts the releases, and the tries of each acquire.
+// traceRequest is a [client.Trace] that counts releases and each acquire's attempts.
 func (p *process) traceRequest(ctx context.Context, op, _ string) func(string, error) {
 	t, ok := ctx.Value(triesKey{}).(*tries)
 	if op == "release" {
@@ -49,12 +49,13 @@ func (p *process) traceRequest(ctx context.Context, op, _ string) func(string, e
 	return func(_ string, err error) {
 		t.ended = time.Now()
 		if t.stop != nil && errors.Is(err, client.ErrBusy) {
-			t.stop(client.ErrNotSent) // Under an errgroup, the cause may be the error of another call.
+			t.stop(client.ErrNotSent) // mimic an errgroup, where the cause may be another call's error
 		}
 	}
 }
 
-// check returns what is wrong with the tries of an acquire that has returned err, or "". most and wait are its budget.
+// check validates the attempts of an acquire that returned err against its limits, maxAttempts and wait. It returns a
+// description of the problem, or "" if there is none.
 func (t *tries) check(ctx context.Context, most int, wait time.Duration, err error) string {
 	switch {
 	case t.count == 0 || t.ended.IsZero():

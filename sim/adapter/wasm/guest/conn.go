@@ -19,10 +19,10 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// abortWait is how long a Write that Close interrupts waits for the network to tell how many bytes it accepted.
+// abortWait is how long a Write interrupted by Close waits for the network to report how many bytes it accepted.
 const abortWait = 10 * time.Millisecond
 
-// A conn is a connection of the simulated network.
+// A conn is a connection on the simulated network.
 type conn struct {
 	env     *Env
 	id      trace.ConnID
@@ -30,33 +30,36 @@ type conn struct {
 	changed sync.Cond // broadcast after every change to the fields below
 
 	opened bool   // the dial succeeded
-	ended  bool   // the network has ended the connection
-	reset  bool   // it did so with a reset, which no Read has reported yet
-	closed bool   // the client has closed the connection
-	unread []byte // bytes that have arrived
-	last   bool   // no more will arrive
-	eof    bool   // a Read has said so, although the network may not have ended the connection yet
-	empty  bool   // the latest Read has returned nothing, so the next must make progress
-	dialed bool   // Dial has returned the connection
-	late   bool   // the context of the dial was done by then
+	ended  bool   // the network ended the connection
+	reset  bool   // the connection was reset, and no Read has reported it yet
+	closed bool   // the client closed the connection
+	unread []byte // bytes received but not yet read
+	last   bool   // no more bytes will arrive
+	eof    bool   // a Read reported the end of the stream, possibly before the network ended the connection
+	empty  bool   // the last Read returned no bytes, so the next must make progress
+	dialed bool   // Dial returned the connection
+	late   bool   // the context was already done when Dial returned
 
 	writer   sync.Mutex // serializes calls to Write
 	writing  bool       // a write is in flight
-	accepted int        // upper bound on the bytes that the network accepted of the latest write
+	accepted int        // upper bound on how many bytes of the latest write the network accepted
 	failed   bool       // the latest write failed
 
 	readDeadline, writeDeadline time.Time
 }
 
-// Dial connects to addr over the simulated network. The connection behaves like a TCP connection, and supports
-// deadlines. If a Write is interrupted, the count that it returns may be too high, but is never too low.
+// Dial connects to addr over the simulated network. The connection behaves like TCP and supports deadlines. An
+// interrupted Write may overstate the number of bytes written but never understates it.
 //
-// A refused dial fails with ECONNREFUSED. After a reset, the first Read that finds no bytes fails with ECONNRESET, and
-// every Write with EPIPE.
+// A refused dial fails with ECONNREFUSED. After a reset, the first Read with no data left fails with ECONNRESET, and
+// every Write fails with EPIPE.
 //
-// The faults whose names start with "conn." use the freedom that the interfaces leave to other transports. Read may
-// return nothing, overwrite all of its buffer, or return bytes together with an error. An error may be of any type,
-// unless it is about a deadline. Close may return an error. Dial may return a connection although ctx is done.
+// The "conn.*" faults add behavior that is unusual for TCP but legal for other transports:
+//
+//   - Read may return no bytes, overwrite its entire buffer, or return bytes along with an error.
+//   - Errors other than deadline errors may be of any type.
+//   - Close may return an error.
+//   - Dial may return a connection even though ctx is done.
 func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	e.Yield()
 	defer e.Yield()
@@ -80,8 +83,8 @@ func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 			e.forget(c)
 			return nil, c.failure("dial", syscall.ECONNREFUSED)
 		case ctx.Err() != nil && c.Strikes(fault.LateDial):
-			// A dial has to return promptly, so it cannot wait for the network. The client gets a connection that has
-			// been reset, and still has to close it.
+			// A cancelled dial must return promptly, so it cannot wait for the network. Return a connection that is
+			// already reset, which the client must still close.
 			emit(&adapter.Effect{Kind: adapter.Close, Conn: c.id})
 			c.opened, c.ended, c.reset = true, true, true
 			continue
@@ -110,10 +113,10 @@ func (e *Env) hasOpenConn() bool {
 	return slices.ContainsFunc(e.unclosed, func(c *conn) bool { return c.dialed })
 }
 
-// describedMax is how many connections a report of a leak describes.
+// describedMax is the maximum number of connections listed in a leak report.
 const describedMax = 8
 
-// describeUnclosed returns a line for each of the first connections that the client has not closed.
+// describeUnclosed describes up to describedMax of the client's unclosed connections, one per line.
 func (e *Env) describeUnclosed() (lines []string) {
 	for _, c := range e.unclosed[:min(len(e.unclosed), describedMax)] {
 		state := "has not been closed"
@@ -121,16 +124,16 @@ func (e *Env) describeUnclosed() (lines []string) {
 		case !c.dialed:
 			state = "is still being dialed"
 		case c.closed:
-			state = "is being closed, but that call has not returned"
+			state = "is being closed, but Close has not returned"
 		case c.late:
-			state += "; Dial returned it when the context of the dial was already done"
+			state += "; Dial returned it after its context was done"
 		}
 		lines = append(lines, fmt.Sprintf("connection %d, to %s, %s", c.id, c.addr, state))
 	}
 	return lines
 }
 
-// handle applies an event of the network.
+// handle applies a network event to c.
 func (c *conn) handle(in *adapter.Input) {
 	switch in.Kind {
 	case adapter.Opened:
@@ -200,7 +203,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	}
 }
 
-// scribble overwrites p, which is not empty, with a byte that no frame starts with.
+// scribble fills p with a byte that cannot start a frame. p must not be empty.
 func scribble(p []byte) {
 	p[0] = 0xdb
 	for done := 1; done < len(p); done *= 2 {
@@ -208,7 +211,8 @@ func scribble(p []byte) {
 	}
 }
 
-// endOfStream returns the error of a Read that finds no more bytes. Only the first can be other than EOF.
+// endOfStream returns the error for a Read at the end of the stream. A reset is reported once; later reads return
+// io.EOF.
 func (c *conn) endOfStream() error {
 	if c.reset {
 		c.reset = false
@@ -237,7 +241,7 @@ func (c *conn) write(p []byte) (int, error) {
 	c.writer.Lock()
 	defer c.writer.Unlock()
 
-	c.awaitWrite() // one that missed its deadline may still be in flight
+	c.awaitWrite() // an earlier write that timed out may still be in flight
 	if err := c.writeError(); err != nil || len(p) == 0 {
 		return 0, err
 	}
@@ -258,14 +262,14 @@ func (c *conn) write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// awaitWrite blocks until no write is in flight, or writing is impossible.
+// awaitWrite blocks until no write is in flight or the connection becomes unwritable.
 func (c *conn) awaitWrite() {
 	for c.writing && c.writeError() == nil {
 		c.wait(c.writeDeadline)
 	}
 }
 
-// writeError returns why writing is impossible, or nil.
+// writeError returns the error that prevents writing, or nil if there is none.
 func (c *conn) writeError() error {
 	switch {
 	case c.closed:
@@ -336,11 +340,13 @@ func (c *conn) opError(op string, err error) error {
 	return &net.OpError{Op: op, Net: c.addr.Network(), Addr: c.addr, Err: err}
 }
 
-// Strikes reports whether f strikes the connection now. It is exported for the guest full, which adds TLS.
+// MaybeInject reports whether to inject f on the connection now. It is exported so the "full" guest can inject TLS
+// faults.
 func (c *conn) Strikes(f fault.Fault) bool { return hostStrikes(f.String(), uint64(c.id)) }
 
-// oddErrors are what other transports return for a connection that has failed: a pipe, TLS, a proxy, a tunnel that has
-// a context of its own, and TCP when its keep-alives get no answer. The last one has Timeout() true, and is final.
+// oddErrors lists errors that other transports return when a connection fails. They mimic a pipe, TLS, a proxy, a
+// tunnel with its own context, and a TCP keep-alive timeout. The last error is permanent even though its Timeout method
+// returns true.
 var oddErrors = [...]error{
 	io.ErrClosedPipe,
 	io.ErrUnexpectedEOF,
@@ -352,7 +358,8 @@ var oddErrors = [...]error{
 	&net.OpError{Op: "tunnel", Net: "tcp", Err: os.NewSyscallError("read", syscall.ETIMEDOUT)},
 }
 
-// failure returns the error of an operation that has failed with err. Only that of a deadline has a fixed type.
+// failure returns the error to report when op fails with err. Unless err is a deadline error, fault injection may
+// replace it with one of oddErrors.
 func (c *conn) failure(op string, err error) error {
 	if err != os.ErrDeadlineExceeded && c.Strikes(fault.OddError) {
 		return oddErrors[c.env.Choose("odd-error", len(oddErrors))]

@@ -10,7 +10,7 @@ import (
 	"ticketing/sim/adapter/wasm/guest"
 )
 
-// This is the main function of a guest. Package ticketing/sim/example is a complete one.
+// This example shows a guest's main function. See ticketing/sim/example for a complete guest.
 func Example() {
 	traits := trace.Traits{Slack: 250 * time.Millisecond}
 	failed := func(err error) trace.Outcome {

@@ -1,14 +1,14 @@
-// Package guest connects a lock client written in Go to the simulator. The client must accept a dial function, and
-// compile for GOOS=wasip1. It needs no other change: its goroutines, timers and random numbers become deterministic.
+// Package guest connects a lock client written in Go to the simulator. The client must accept a dial function and
+// compile for GOOS=wasip1. No other changes are needed to make its goroutines, timers and random numbers deterministic.
 //
 // Write a main package that calls [Main], as in the example, and pass it to ticketsim:
 //
 //	ticketsim sweep --client ./that/package
 //
-// Every simulated client process starts from a snapshot that is taken when Main is called. Do expensive preparation
-// before that, but draw random identities only afterwards, or all processes will share them.
+// Every simulated client process starts from a snapshot taken when Main is called. Do expensive setup before calling
+// Main, but generate random IDs afterward; otherwise all processes will share the same IDs.
 //
-// A guest has no files and no real network. What it writes to stdout or stderr is its log, which traces show.
+// A guest has no file system or real network. Its stdout and stderr go to its log, which appears in traces.
 package guest
 
 import (
@@ -24,81 +24,85 @@ import (
 	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
-// A Client maps the calls of the simulated workload to the API of the client under test. Each call runs on its own
-// goroutine. Map an error that does not tell whether the request was sent to [trace.Failed]. With
-// [trace.Traits.Cancel], the context of an acquire or a release may be done before the call, or be cancelled long after
-// it has returned.
+// A Client maps the simulated workload's calls onto the API of the client under test. Each call runs in its own
+// goroutine. If an error does not indicate whether the request was sent, map it to [trace.Failed]. With
+// [trace.Traits.Cancel], a call's context may already be done when the call starts, or may be cancelled long after it
+// returns.
 type Client struct {
-	// Acquire requests a lock, and returns Granted, TimedOut, Busy, NotSent or Indeterminate. The Grant matters only
-	// with Granted. ctx is cancelled or has a deadline only if the client's traits allow that.
+	// Acquire requests a lock and returns Granted, TimedOut, Busy, NotSent or Indeterminate. The Grant is ignored
+	// unless the outcome is Granted. ctx is cancelled or given a deadline only if the client's traits allow it.
 	Acquire func(ctx context.Context, key string, wait, lease time.Duration) (Grant, trace.Outcome)
-	// Close shuts the client down. It is required with [trace.Traits.Shutdown], and may be called more than once.
+	// Close shuts down the client. It is required if [trace.Traits.Shutdown] is set and may be called more than once.
 	Close func()
-	// CheckLeaks makes it a failure if a connection, goroutine or timer is left after Close, or if sockets or
-	// goroutines pile up before that. It does not find leaks of memory.
+	// CheckLeaks fails the run if a connection, goroutine or timer outlives Close, or if sockets or goroutines
+	// accumulate while the client is running. It does not detect memory leaks.
 	//
-	// The callers rest now and then for longer than any timeout, wait or lease, and the goroutines of the idle client
-	// are counted. It may need any number, and may grow once by any number. It may also keep 2 for each concurrent
-	// call, key, address and unreleased grant. Further growth by 6 is a leak. So are sockets that stay open for 10 s
-	// after their connections have ended, if there are more than 8, plus one for each address and concurrent call.
+	// Goroutines are counted during occasional idle periods that outlast any timeout, wait or lease. The first count
+	// sets the baseline, and one increase of any size is allowed. The client may also keep 2 goroutines per concurrent
+	// call, key, address and unreleased grant. Growing by another 6 counts as a leak.
+	//
+	// A socket is considered abandoned if it is still open 10 s after its connection ends. The client may have 8
+	// abandoned sockets, plus one per address for each concurrent call. Any more count as a leak.
 	CheckLeaks bool
 }
 
 // A Grant is an acquired lock.
 type Grant struct {
 	Token uint64 // fencing token
-	// Lease is the length of the lease according to the client, which is held to that. It is zero if the client does
-	// not say.
+	// Lease is the lease duration reported by the client, or zero if it reports none. The simulator verifies this
+	// value.
 	Lease time.Duration
-	// ValidUntil is the end of the lease according to the client, which is held to that. It is zero if the client does
-	// not say.
+	// ValidUntil is the lease expiration time reported by the client, or zero if it reports none. The simulator
+	// verifies this value.
 	ValidUntil time.Time
-	// Release frees the lock, and returns Released, NotFound, NotSent or Indeterminate.
+	// Release frees the lock and returns Released, NotFound, NotSent or Indeterminate.
 	Release func(ctx context.Context) trace.Outcome
 }
 
-// Explain gives the cause that the client's API names for the outcome of a call, and the client is held to that. ctx is
-// the context of [Client.Acquire] or [Grant.Release], which must not have returned, or is derived from it.
+// Explain records the cause the client's API reported for a call's outcome, so the simulator can verify it. Call
+// Explain before [Client.Acquire] or [Grant.Release] returns, with that call's context or one derived from it.
 func Explain(ctx context.Context, cause trace.Cause) {
 	if said, ok := ctx.Value(causeKey{}).(*trace.Cause); ok {
 		*said = cause
 	}
 }
 
-// causeKey is the key under which the context of a call has the place for its cause.
+// causeKey is the context key for the *trace.Cause that Explain sets.
 type causeKey struct{}
 
 // Env is the environment of one client process. Its methods may be called from any goroutine.
 type Env struct {
-	Addrs  []string // the addresses of the nodes, as host:port
+	Addrs  []string // node addresses, as host:port
 	Secret string
-	// OwnerBase is for clients that count their owners. Those above it are unique in the run and easy to read.
+	// OwnerBase is the starting point for clients that generate owner IDs from a counter. Counting up from it yields
+	// IDs that are unique within the run and easy to read.
 	OwnerBase uint64
-	// Tuning holds the demux.Options that the scenario drew, as JSON. Only this module's client gets them.
+	// Tuning holds the scenario's demux.Options as JSON. It is set only for this module's client.
 	Tuning []byte
 
-	// A guest has one thread, and this package is never preempted, so its state needs no locks.
+	// These fields need no locks, because a guest is single-threaded and this package is never preempted.
 	conns    map[trace.ConnID]*conn // connections that the network has not ended
 	lastConn trace.ConnID
-	unclosed []*conn // those that are being dialed, and those that Dial has returned and that have not been closed
-	blocked  int     // goroutines that wait for the network
-	paused   int     // goroutines that sleep in Yield, or because they were preempted
+	unclosed []*conn // connections being dialed, or returned by Dial and not yet closed
+	blocked  int     // number of goroutines waiting for the network
+	paused   int     // number of goroutines sleeping in Yield or after a preemption
 
 	resumed time.Time       // see Resumed
-	origin  time.Time       // the start of the process, from which the deadlines of inputs count
+	origin  time.Time       // process start time; input deadlines are relative to it
 	dialed  map[string]bool // every address that the client has dialed
 	sockets leak.Sockets
 }
 
-// Main serves the simulator and never returns. It calls start once in each client process. start may dial and block;
-// calls wait for it. If it returns an error, the client cannot be tested.
+// Main hands control to the simulator and never returns. It calls start once in each client process. start may dial and
+// block; the workload's calls wait until it returns. If start returns an error, the client cannot be tested.
 //
-// traits describe the client alone. The simulator adds the delays that it causes by preemption and in [Env.Yield].
+// traits should describe only the client itself. The simulator accounts for the delays it introduces through preemption
+// and [Env.Yield].
 //
 // Outside the simulator, Main panics.
 func Main(traits trace.Traits, start func(*Env) (*Client, error)) {
 	sendJSON(abi.KindHello, abi.Hello{Version: abi.Version, Traits: traits})
-	parseSetup([]byte("{}")) // fills the caches of package json before the snapshot
+	parseSetup([]byte("{}")) // warm up encoding/json's caches before the snapshot
 	awaitIdle()
 
 	setup := parseSetup(receive())
@@ -112,16 +116,16 @@ func Main(traits trace.Traits, start func(*Env) (*Client, error)) {
 	}
 }
 
-// Yield marks a point at which a real machine could preempt the calling goroutine. The simulator decides whether it
-// continues, lets other goroutines go first, or sleeps for up to 64ms. Dials, reads, writes and closes call Yield.
-// The client need not: the fault client.switch preempts it in its own code.
+// Yield marks a point where a real machine could preempt the calling goroutine. The simulator decides whether the
+// goroutine continues, lets others run first, or sleeps for up to 64 ms. Dials, reads, writes and closes already call
+// Yield. Clients do not need to, because the client.switch fault preempts their code automatically.
 func (e *Env) Yield() { e.pause(time.Duration(hostPause())) }
 
-// Resumed returns when a goroutine last woke from the sleep that a preemption had forced on it, or the zero time. A
-// check inside the guest must not blame the client for being late until then.
+// Resumed returns the last time a preempted goroutine woke from its sleep, or the zero time if none has. Checks inside
+// the guest must not blame the client for delays up to that time.
 func (e *Env) Resumed() time.Time { return e.resumed }
 
-// pause sleeps for the given time or, if that is negative, yields so many times.
+// pause sleeps for the given duration. A negative value -n means yield n times instead.
 func (e *Env) pause(pause time.Duration) {
 	switch {
 	case pause > 0:
@@ -135,8 +139,8 @@ func (e *Env) pause(pause time.Duration) {
 	}
 }
 
-// Choose draws a value in [0, n), for example to vary the client's options. n must be positive. The draw is recorded in
-// replay files as "guest." + name, which must not contain spaces. Shrinking moves it towards 0.
+// Choose returns a random value in [0, n), for example to vary the client's options. n must be positive, and name must
+// not contain spaces. The draw is recorded in replay files as "guest." + name. Shrinking moves the value toward 0.
 func (e *Env) Choose(name string, n int) int {
 	if n < 1 {
 		panic("guest: Choose called with n < 1")
@@ -144,9 +148,9 @@ func (e *Env) Choose(name string, n int) int {
 	return int(hostChoose(name, int32(n)))
 }
 
-// Fail reports that a check inside the guest has failed. It uses the Property, Site and Notes of f. The run
-// continues, and keeps the first report for each Property and Site. To a violation of close-leak, Fail adds a note on
-// each connection that is left.
+// Fail reports a failed check inside the guest, using f's Property, Site and Notes. The run continues, and only the
+// first report for each Property and Site is kept. For close-leak violations, Fail adds notes describing the unclosed
+// connections.
 func (e *Env) Fail(f *trace.Failure) {
 	report := *f
 	if f.Property == adapter.PropertyCloseLeak {
@@ -155,7 +159,7 @@ func (e *Env) Fail(f *trace.Failure) {
 	sendJSON(abi.KindFinding, &report)
 }
 
-// uptime returns the time since the process has started.
+// uptime returns the time since the process started.
 func (e *Env) uptime() trace.Time { return time.Since(e.origin) }
 
 func parseSetup(data []byte) (s abi.Setup) {

@@ -10,7 +10,7 @@ import (
 	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
-// The functions that the host provides. Package wasm documents them.
+// Functions provided by the host. They are documented in package wasm.
 
 //go:wasmimport ticketing receive
 func hostReceive(buf *byte)
@@ -39,8 +39,8 @@ var (
 //go:linkname mainMain main.main
 func mainMain()
 
-// boot runs the program until it waits for its first message. The runtime does not call the main function of a module
-// that is built as a library.
+// boot runs the program until it blocks waiting for its first message. It calls main explicitly, because the runtime
+// does not do so in a module built as a library.
 //
 //go:wasmexport ticketing_boot
 func boot() {
@@ -51,8 +51,8 @@ func boot() {
 	<-stepEnds
 }
 
-// step has the program handle a message of the given size. The work happens on other goroutines, because the stack of
-// this one must never move: the stack pointer is not part of the snapshot.
+// step runs the program on a message of the given size. The work happens on other goroutines so that this goroutine's
+// stack never moves, because the snapshot does not include the stack pointer.
 //
 //go:wasmexport ticketing_step
 func step(size uint32) {
@@ -60,7 +60,8 @@ func step(size uint32) {
 	<-stepEnds
 }
 
-// receive ends the current step, and returns the message that begins the next. It is valid during that step.
+// receive ends the current step and returns the message that begins the next. The message is valid until that step
+// ends.
 func receive() []byte {
 	stepEnds <- struct{}{}
 	size := int(<-stepBegins)
@@ -82,7 +83,7 @@ var idleSignal = sync.OnceValue(func() syscall.RawConn {
 	return raw
 })
 
-// awaitIdle blocks until all other goroutines do, and reports whether a timer is set.
+// awaitIdle waits until all other goroutines are blocked and reports whether a timer is pending.
 func awaitIdle() (timerSet bool) {
 	calls := 0
 	err := idleSignal().Read(func(uintptr) bool {
@@ -95,9 +96,12 @@ func awaitIdle() (timerSet bool) {
 	return hostTimerSet()
 }
 
-// seedRuntime reseeds the generators behind select, map order and math/rand. Without that, all processes would draw the
-// same numbers, since they start from one snapshot. The runtime accepts no seed, but can derive a thread's generators
-// from the next values of a global one. Each digit of seed determines how many values are skipped before that.
+// seedRuntime reseeds the random number generators behind select, map iteration and math/rand. Otherwise all processes
+// would generate the same numbers, because they start from the same snapshot.
+//
+// The runtime cannot be seeded directly, but it can reinitialize a thread's generators from its global generator.
+// seedRuntime first mixes the seed into the global generator: for each hex digit, it skips that many values and
+// reseeds.
 func seedRuntime(seed uint64) {
 	for range 16 {
 		for range seed % 16 {

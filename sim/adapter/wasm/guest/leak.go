@@ -10,49 +10,49 @@ import (
 )
 
 const (
-	goroutinesPerLoad = 2 // what a client may keep for each unit of its load; see process.load
-	leakedGoroutines  = 6 // the unexplained growth that is a leak
+	goroutinesPerLoad = 2 // goroutines a client may keep per unit of load; see process.load
+	leakedGoroutines  = 6 // unexplained growth by this many goroutines counts as a leak
 )
 
-// A stock looks for what piles up while a client runs; see [Client.CheckLeaks].
+// A leakDetector detects resources that accumulate while a client runs; see [Client.CheckLeaks].
 type stock struct {
 	calls     int             // calls so far
-	callsMax  int             // the most that were in progress at once
-	keys      map[string]bool // those of all acquires
-	unsettled int             // grants for which no release has been answered
+	callsMax  int             // peak number of concurrent calls
+	keys      map[string]bool // every key requested so far
+	unsettled int             // grants that have not yet received a release reply
 
-	rested     bool  // the simulator has asked for a count of the goroutines, which is still to be taken
-	latest     usage // at the latest rest
-	first      usage // at the first rest
+	rested     bool  // an idle period just ended, so a goroutine count is due
+	latest     usage // usage in the latest idle period
+	first      usage // usage in the first idle period
 	goroutines leak.Growth
 }
 
-// A usage is what a client has at a rest, and what it has done up to then.
+// A usage records a client's resource use during an idle period and its total activity up to that point.
 type usage struct {
 	goroutines   int
 	calls, dials int
-	load         int // the highest at any rest so far
-	conns        int // the most that were up at any rest so far
+	load         int // highest load in any idle period so far
+	conns        int // most live connections in any idle period so far
 }
 
 func (u usage) String() string {
 	return fmt.Sprintf("%d goroutines after %d dials and %d calls", u.goroutines, u.dials, u.calls)
 }
 
-// load counts the things for which a correct client may keep something for good: a worker or a slot for each
-// concurrent call, an entry for each key and each address, and a watcher for each grant that may still be held.
+// load counts the items for which a correct client may retain resources indefinitely. For example, it may keep a worker
+// or slot per concurrent call, an entry per key and per address, and a watcher for each grant that may still be held.
 func (p *process) load() int {
 	return p.stock.callsMax + len(p.stock.keys) + len(p.env.dialed) + p.stock.unsettled
 }
 
-// checkSockets ends the run if the client leaves sockets behind.
+// checkSockets fails the run if the client is leaking sockets.
 func (p *process) checkSockets() {
 	if f := p.env.sockets.Check(p.env.uptime(), p.stock.callsMax, len(p.env.Addrs)); f != nil {
 		abort(f.Property, f.Site, f.Notes[0])
 	}
 }
 
-// takeStock counts the goroutines of a client that has rested, and ends the run if they have grown from rest to rest.
+// checkGoroutines counts an idle client's goroutines and fails the run if the count keeps growing across idle periods.
 func (p *process) takeStock() {
 	s := &p.stock
 	before := s.latest
@@ -70,6 +70,6 @@ func (p *process) takeStock() {
 	if s.goroutines.Measure(now.goroutines) >= leakedGoroutines {
 		sendStacks(allStacksMax)
 		abort(adapter.PropertyLeak, "goroutines",
-			fmt.Sprintf("the idle client keeps growing: from %v, to %v", s.first, now))
+			fmt.Sprintf("the idle client keeps growing: from %v to %v", s.first, now))
 	}
 }

@@ -10,19 +10,21 @@ import (
 	"unsafe"
 )
 
-// preemptionHook calls preempt. The host inserts the calls of it into the compiled code; see package wasm.
+// preemptionHook is an assembly wrapper around preempt. The host inserts calls to it into the compiled code; see
+// package wasm.
 func preemptionHook()
 
 var (
-	preemptible *Env  // the environment of the process
-	linked      []any // keeps the linker from dropping the functions that only the inserted code calls
+	preemptible *Env  // the process's environment; nil until preemption is enabled
+	linked      []any // keeps the linker from dropping functions that are called only by inserted code
 	thisPackage = reflect.TypeFor[Env]().PkgPath() + "."
 )
 
-// allowPreemption lets preemption points strike from now on.
+// allowPreemption enables preemption points.
 func allowPreemption(e *Env) { preemptible, linked = e, []any{preemptionHook, hostPasses} }
 
-// preempt suspends the calling goroutine for as long as the host says, if that is safe. It returns its argument.
+// preempt suspends the calling goroutine for a duration chosen by the host, if it is safe to do so. It returns its
+// argument.
 func preempt(closure unsafe.Pointer) unsafe.Pointer {
 	const skipped = 3 // runtime.Callers, this function and the hook
 	var buf [64]uintptr
@@ -39,19 +41,20 @@ func preempt(closure unsafe.Pointer) unsafe.Pointer {
 	return closure
 }
 
-// interruptsLibrary reports whether the stack is in the middle of an operation of this package, whose state has no
-// locks. For example, Dial calls the methods of a context, which may be the client's, before it waits.
+// interruptsLibrary reports whether preempting this stack would interrupt an operation in this package, which uses no
+// locks. This can happen when the package calls back into the client, for example when Dial calls a method on a
+// client-defined context.
 func interruptsLibrary(stack []uintptr) bool {
 	for _, pc := range stack {
 		name, ours := strings.CutPrefix(runtime.FuncForPC(pc-1).Name(), thisPackage)
-		if ours && !strings.HasPrefix(name, "(*process).") { // Every call of the client starts in one of those methods.
+		if ours && !strings.HasPrefix(name, "(*process).") { // process methods are at the base of every client call
 			return true
 		}
 	}
 	return false
 }
 
-// channelOperations has what the source says for the functions of the runtime that implement channels.
+// channelOperations maps the runtime's channel functions to the source-level operations they implement.
 var channelOperations = map[string]string{
 	"runtime.chansend1": "a send", "runtime.chanrecv1": "a receive", "runtime.chanrecv2": "a receive",
 	"runtime.selectgo": "a select", "runtime.selectnbsend": "a select", "runtime.selectnbrecv": "a select",
@@ -75,7 +78,7 @@ func describe(stack []uintptr) string {
 	return text + " in " + shortName(caller.Function) + " (" + line + ")"
 }
 
-// shortName leaves out the directories of a function's package.
+// shortName strips the import path's directories from a qualified function name.
 func shortName(function string) string { return function[strings.LastIndex(function, "/")+1:] }
 
 //go:wasmimport ticketing passes

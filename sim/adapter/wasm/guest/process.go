@@ -13,25 +13,25 @@ import (
 	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
-// A process turns the simulator's inputs into calls of the client.
+// A process translates the simulator's inputs into calls to the client.
 type process struct {
 	env        *Env
 	client     *Client
 	started    chan struct{} // closed once client is set
-	goroutines int           // how many there were before the client started
+	goroutines int           // goroutine count before the client started
 
 	calls   int // calls in progress
 	cancels map[trace.OpID]context.CancelFunc
 	grants  map[trace.OpID]*heldGrant // the latest grant of each acquire
-	closes  int                       // how often Close was called
+	closes  int                       // number of calls to Close
 	closed  bool                      // Close has returned
 	stock   stock
 }
 
-// A heldGrant is a grant that the workload has got.
+// A heldGrant is a grant that was returned to the workload.
 type heldGrant struct {
 	Grant
-	settled bool // a release of it has been answered
+	settled bool // a release of this grant received a reply
 }
 
 func newProcess(s *abi.Setup) *process {
@@ -60,7 +60,7 @@ func (p *process) start(start func(*Env) (*Client, error), traits trace.Traits) 
 	case client == nil || client.Acquire == nil:
 		err = errors.New("guest.Client.Acquire is nil")
 	case traits.Shutdown && client.Close == nil:
-		err = errors.New("guest.Client.Close is nil, although the traits have Shutdown")
+		err = errors.New("guest.Client.Close is nil, but Traits.Shutdown is set")
 	default:
 		p.client = client
 		close(p.started)
@@ -100,7 +100,7 @@ func (p *process) call(f func()) {
 	}()
 }
 
-// context returns the context of a call, and a function to call when that has returned.
+// context returns the context for a call and a cleanup function to run after the call returns.
 func (p *process) context(in *adapter.Input) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.Background())
 	p.cancels[in.Op] = cancel
@@ -156,7 +156,7 @@ func (p *process) shutdown(op trace.OpID) {
 		p.client.Close()
 		p.closed = true
 		if p.client.CheckLeaks && p.env.hasOpenConn() {
-			note := fmt.Sprintf("call %d of Close returned while a connection was open", number)
+			note := fmt.Sprintf("Close call %d returned while a connection was still open", number)
 			abort(adapter.PropertyCloseLeak, "connection", append([]string{note}, p.env.describeUnclosed()...)...)
 		}
 		if number == 1 {
@@ -165,7 +165,7 @@ func (p *process) shutdown(op trace.OpID) {
 	})
 }
 
-// check looks for deadlocks and leaks while all goroutines wait.
+// check looks for deadlocks and leaks. It runs when all other goroutines are blocked.
 func (p *process) check(timerSet bool) {
 	if p.client != nil && p.client.CheckLeaks && p.closes == 0 {
 		p.checkSockets()
@@ -179,42 +179,43 @@ func (p *process) check(timerSet bool) {
 	case p.calls > 0 && !timerSet && p.env.blocked == 0:
 		sendStacks(failureStacksMax)
 		abort(adapter.PropertyHang, "deadlock",
-			"deadlock: a call is pending, and nothing waits for a timer or the network")
+			"deadlock: a call is pending, but no goroutine is waiting for a timer or the network")
 	case !p.closed || !p.client.CheckLeaks || p.calls > 0 || p.env.paused > 0:
 	case runtime.NumGoroutine() > p.goroutines:
 		sendStacks(failureStacksMax)
-		abort(adapter.PropertyCloseLeak, "goroutine", "a goroutine is left after Close")
-	case timerSet && !hasCollectedGarbage(): // After a collection, the timer may be that of the runtime's scavenger.
-		abort(adapter.PropertyCloseLeak, "timer", "a timer is left after Close")
+		abort(adapter.PropertyCloseLeak, "goroutine", "a goroutine is still running after Close")
+	case timerSet && !hasCollectedGarbage(): // after a GC, the timer may belong to the runtime's scavenger
+		abort(adapter.PropertyCloseLeak, "timer", "a timer is still pending after Close")
 	}
 }
 
-// hasCollectedGarbage reports whether the garbage collector has run, which it does only in a run that allocates much.
+// hasCollectedGarbage reports whether the garbage collector has run. It runs only if the guest allocates heavily.
 func hasCollectedGarbage() bool {
 	var stats runtime.MemStats
 	runtime.ReadMemStats(&stats)
 	return stats.NumGC > 0
 }
 
-// abort ends the run with a failure of the client.
+// abort ends the run with a client failure.
 func abort(property, site string, notes ...string) {
 	sendJSON(abi.KindFailure, &trace.Failure{Property: property, Site: site, Notes: notes})
 }
 
-// The most bytes in a dump of the stacks: for a failure, which quotes only its start, and when the host asks for one.
+// Size limits for stack dumps, in bytes. Most failure reports use the smaller limit because they quote only the start
+// of the dump.
 const (
 	failureStacksMax = 16 << 10
 	allStacksMax     = 8 << 20
 )
 
-// sendStacks sends up to size bytes of the stacks of all other goroutines to the host.
+// sendStacks sends the host a stack dump of all other goroutines, truncated to size bytes.
 func sendStacks(size int) {
 	buf := make([]byte, size)
 	_, others, _ := bytes.Cut(buf[:runtime.Stack(buf, true)], []byte("\n\n"))
 	send(abi.KindStacks, others)
 }
 
-// receiveInput ends the current step and returns the next input. Until then, it answers requests for the stacks.
+// receiveInput ends the current step and returns the next input, serving any stack dump requests that arrive first.
 func receiveInput() adapter.Input {
 	for {
 		if message := receive(); len(message) > 0 {

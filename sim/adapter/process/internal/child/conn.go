@@ -8,16 +8,16 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// A conn is a connection between its dial and its end.
+// A conn tracks a connection from the time it is dialed until it ends.
 type conn struct {
-	writable bool // it has opened, and has no write in flight
-	plugged  bool // a send fell short, and the process waits to be told when to try again
-	broken   bool // a write has failed
-	closed   bool // by the process, which may only have shut it down
-	freed    bool // the process has closed its socket
+	writable bool // the connection is open and has no write in flight
+	plugged  bool // a send was not fully accepted, and the process is waiting to retry
+	broken   bool // a write failed
+	closed   bool // the process closed or shut down the connection
+	freed    bool // the process closed the socket's last descriptor
 }
 
-// handleNetwork passes an input on, if the process can observe it.
+// handleNetwork forwards a network input to the process, unless the process could not observe it.
 func (p *Process) handleNetwork(now trace.Time, in *adapter.Input) {
 	c := p.conns[in.Conn]
 	if c == nil || c.closed && in.Kind != adapter.Ended {
@@ -59,9 +59,11 @@ func (p *Process) dial(id trace.ConnID, addr string) {
 	p.effects = append(p.effects, adapter.Effect{Kind: adapter.Dial, Conn: id, Addr: addr})
 }
 
-// write returns how much of data the network accepts now, or -1 if it never will, and for how long the thread is then
-// preempted. All that a connection accepts in one step becomes one Write. That may be empty: its Wrote still says when
-// to try again.
+// write offers data to the network. It returns the number of bytes accepted, or -1 if the connection is closed or
+// broken, and how long to preempt the sending thread afterward.
+//
+// All bytes accepted on a connection in one step are merged into a single Write effect. The effect is emitted even if
+// it is empty, because the resulting Wrote input signals when to retry.
 func (p *Process) write(id trace.ConnID, data []byte) (n int, pause trace.Time) {
 	c := p.conns[id]
 	if c == nil || c.closed || c.broken {
@@ -86,8 +88,8 @@ func (p *Process) write(id trace.ConnID, data []byte) (n int, pause trace.Time) 
 	return n, pause
 }
 
-// noteRead reports that the process has read from a connection while one of its threads is preempted. One report for
-// each step is enough.
+// noteRead records that the process read from a connection while one of its threads was preempted. It emits at most one
+// Read effect per connection per step.
 func (p *Process) noteRead(id trace.ConnID) {
 	noted := slices.ContainsFunc(p.effects, func(e adapter.Effect) bool { return e.Kind == adapter.Read && e.Conn == id })
 	if c := p.conns[id]; c != nil && !c.closed && !noted {
@@ -95,7 +97,7 @@ func (p *Process) noteRead(id trace.ConnID) {
 	}
 }
 
-// closeSocket notes that the process has closed the last descriptor of a connection, which may have ended long ago.
+// closeSocket records that the process closed a socket's last descriptor. The connection may have ended much earlier.
 func (p *Process) closeSocket(id trace.ConnID) {
 	if c := p.conns[id]; c != nil {
 		c.freed = true
@@ -103,7 +105,7 @@ func (p *Process) closeSocket(id trace.ConnID) {
 	p.sockets.Closed(id)
 }
 
-// closeConn closes a connection, even if the process has only shut down its sending side.
+// closeConn closes a connection. Shutting down only the sending side (half) also counts as closing it.
 func (p *Process) closeConn(id trace.ConnID, half bool) {
 	c := p.conns[id]
 	if c == nil {
@@ -115,7 +117,7 @@ func (p *Process) closeConn(id trace.ConnID, half bool) {
 		return
 	}
 
-	// Many runtimes shut a socket down just before they close it. A trace shows that as an ordinary close.
+	// Many runtimes shut down a socket just before closing it. Show the pair as an ordinary close in the trace.
 	i := slices.IndexFunc(p.effects, func(e adapter.Effect) bool { return e.Kind == adapter.Close && e.Conn == id })
 	if i >= 0 && !half {
 		p.effects[i].HalfClose = false

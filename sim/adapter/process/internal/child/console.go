@@ -8,20 +8,20 @@ import (
 )
 
 const (
-	stdoutMax = 1 << 20                // bytes in one step or line
-	stderrMax = clientlog.StepBytesMax // bytes in one step
+	stdoutMax = 1 << 20                // maximum bytes per step or per line
+	stderrMax = clientlog.StepBytesMax // maximum bytes per step
 )
 
-// A console collects what a process prints.
+// A console collects a process's output.
 type console struct {
-	stdout []byte // not yet taken
-	stderr []byte // of this step
+	stdout []byte // output not yet returned by takeLines
+	stderr []byte // output from the current step
 }
 
 func (c *console) addStdout(text []byte) error {
 	if len(c.stdout)+len(text) > stdoutMax {
-		c.stdout = append(c.stdout, text...)[:stdoutMax] // the same bytes, however the pipe has split them
-		return &Error{Kind: ErrFlood, Detail: fmt.Sprintf("over %d MiB on stdout at once", stdoutMax>>20)}
+		c.stdout = append(c.stdout, text...)[:stdoutMax] // keep the same prefix however the pipe split it
+		return &Error{Kind: ErrFlood, Detail: fmt.Sprintf("over %d MiB on stdout in one step", stdoutMax>>20)}
 	}
 	c.stdout = append(c.stdout, text...)
 	return nil
@@ -30,7 +30,7 @@ func (c *console) addStdout(text []byte) error {
 func (c *console) addStderr(text []byte) error {
 	if c.stderr = append(c.stderr, text...); len(c.stderr) > stderrMax {
 		c.stderr = c.stderr[:stderrMax]
-		return &Error{Kind: ErrFlood, Detail: fmt.Sprintf("over %d MiB on stderr at once", stderrMax>>20)}
+		return &Error{Kind: ErrFlood, Detail: fmt.Sprintf("over %d MiB on stderr in one step", stderrMax>>20)}
 	}
 	return nil
 }
@@ -42,7 +42,8 @@ func (c *console) takeStderr() string {
 	return text
 }
 
-// takeLines removes the complete lines of stdout and returns them. After the last step, an unfinished line counts too.
+// takeLines removes and returns the complete lines in stdout. If lastStep is set, it also returns any unterminated
+// line.
 func (c *console) takeLines(lastStep bool) (lines []string) {
 	if lastStep && len(c.stdout) > 0 && !bytes.HasSuffix(c.stdout, []byte("\n")) {
 		c.stdout = append(c.stdout, '\n')

@@ -2,28 +2,28 @@ package child
 
 import "errors"
 
-// The kinds of an [Error].
+// Possible values of [Error.Kind].
 var (
 	ErrUnsupported = errors.New("virtual time needs 64-bit Linux with glibc")
 	ErrNoCompiler  = errors.New("no working C compiler")
-	ErrNoPreload   = errors.New("the program ignores the preload library")
+	ErrNoPreload   = errors.New("the program does not use the preload library")
 	ErrExited      = errors.New("the process exited")
-	ErrKilled      = errors.New("signals from outside keep ending the process")
-	ErrSpin        = errors.New("the process spins")
-	ErrFlood       = errors.New("the process floods")
-	ErrBlocked     = errors.New("the process waits in a call that is not simulated")
+	ErrKilled      = errors.New("the process keeps being killed by external signals")
+	ErrSpin        = errors.New("the process is stuck in a busy loop")
+	ErrFlood       = errors.New("the process produced too much output")
+	ErrBlocked     = errors.New("the process is blocked in a call that is not simulated")
 )
 
-// An Error says why a process cannot start or go on.
+// An Error describes why a process cannot start or continue.
 type Error struct {
-	Kind   error  // one of the variables of this package
+	Kind   error  // one of this package's Err variables
 	Detail string // may be empty
-	Stderr string // what the compiler wrote there; that of a process is in its Output
+	Stderr string // the compiler's error output; a process's stderr is in its Output instead
 
-	signalled bool // a signal that any program can send has ended the process
+	signalled bool // the process was killed by a signal that may have come from another program
 }
 
-// Error returns one line, without Stderr.
+// Error returns a one-line message that omits Stderr.
 func (e *Error) Error() string {
 	if e.Detail == "" {
 		return e.Kind.Error()
@@ -31,5 +31,5 @@ func (e *Error) Error() string {
 	return e.Kind.Error() + ": " + e.Detail
 }
 
-// Unwrap returns the kind.
+// Unwrap returns e.Kind.
 func (e *Error) Unwrap() error { return e.Kind }

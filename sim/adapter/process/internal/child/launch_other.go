@@ -4,8 +4,8 @@ package child
 
 import "os/exec"
 
-// Launch starts cmd, which is killed when stop is called. This system has no process groups, so its descendants must
-// end by themselves when stdin does. The caller must call stop, and still has to wait for cmd.
+// Launch starts cmd and returns a function that kills it. This platform has no process groups, so any descendants must
+// exit on their own when stdin closes. The caller must call both stop and cmd.Wait.
 func Launch(cmd *exec.Cmd) (stop func(), err error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err

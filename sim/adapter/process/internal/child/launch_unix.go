@@ -8,14 +8,14 @@ import (
 	"syscall"
 )
 
-// Launch starts cmd in a new process group, which is killed when stop is called or this process ends, even by SIGKILL.
-// Only a descendant that leaves the group escapes. The caller must call stop, and still has to wait for cmd.
+// Launch starts cmd in a new process group. The group is killed when stop is called or when the current process dies,
+// even from SIGKILL. Only descendants that leave the group survive. The caller must call both stop and cmd.Wait.
 func Launch(cmd *exec.Cmd) (stop func(), err error) {
-	// The group's leader waits for the end of a pipe that only this process holds open.
+	// The group leader is a shell that waits for EOF on a pipe held open only by this process, then kills the group.
 	guard := exec.Command("/bin/sh", "-c", "trap '' HUP INT TERM; read line; kill -s KILL 0")
 	guard.Env = []string{}
 	guard.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if _, err := guard.StdinPipe(); err != nil { // guard keeps the pipe until Wait
+	if _, err := guard.StdinPipe(); err != nil { // the pipe stays open until guard.Wait
 		return nil, err
 	}
 	if err := guard.Start(); err != nil {
@@ -24,7 +24,7 @@ func Launch(cmd *exec.Cmd) (stop func(), err error) {
 	stop = sync.OnceFunc(func() {
 		syscall.Kill(-guard.Process.Pid, syscall.SIGKILL)
 		if cmd.Process != nil {
-			cmd.Process.Kill() // in case it has left the group
+			cmd.Process.Kill() // in case it left the group
 		}
 		guard.Wait()
 	})

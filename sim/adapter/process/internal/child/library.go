@@ -21,11 +21,11 @@ var sources embed.FS
 
 const compilerFlags = "-std=gnu11 -O1 -shared -fPIC -fvisibility=hidden -U_FORTIFY_SOURCE -pthread -ldl"
 
-// libraryName is what procfs calls the preload library in the memory of a process.
+// libraryName is the name of the preload library as it appears in /proc/PID/maps.
 const libraryName = "ticketing-preload"
 
-// Library returns a path of the preload library, which is valid until this process exits. Unless the user's cache has
-// the library, it is compiled with $CC or cc. The errors include [ErrUnsupported] and [ErrNoCompiler].
+// Library returns a path to the preload library that remains valid until this process exits. If the library is not in
+// the user's cache, it is compiled with $CC or cc. Possible errors include [ErrUnsupported] and [ErrNoCompiler].
 func Library(ctx context.Context) (string, error) {
 	if runtime.GOOS != "linux" || bits.UintSize != 64 {
 		return "", &Error{Kind: ErrUnsupported, Detail: "this is " + runtime.GOOS + "/" + runtime.GOARCH}
@@ -42,10 +42,10 @@ func Library(ctx context.Context) (string, error) {
 	return publish(code)
 }
 
-// libraryKey returns a hash of all that decides the code of the library.
+// libraryKey returns a hash of the library's build inputs.
 func libraryKey() uint64 {
 	inputs := []byte(runtime.GOARCH + compilerFlags)
-	names, _ := fs.Glob(sources, "preload/*") // embedded files cannot fail
+	names, _ := fs.Glob(sources, "preload/*") // reading embedded files cannot fail
 	for _, name := range names {
 		text, _ := sources.ReadFile(name)
 		inputs = append(inputs, text...)
@@ -53,7 +53,7 @@ func libraryKey() uint64 {
 	return cache.Key(inputs)
 }
 
-// compile writes the library to path.
+// compile builds the preload library and writes it to path.
 func compile(ctx context.Context, path string) error {
 	dir, err := os.MkdirTemp(filepath.Dir(path), "build")
 	if err != nil {
@@ -79,13 +79,13 @@ func compile(ctx context.Context, path string) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case lacksGlibc(ctx, compiler):
-		return &Error{Kind: ErrUnsupported, Detail: "the compiler uses another C library"}
+		return &Error{Kind: ErrUnsupported, Detail: "the compiler uses a different C library"}
 	default:
 		return &Error{Kind: ErrNoCompiler, Detail: err.Error(), Stderr: string(output)}
 	}
 }
 
-// lacksGlibc reports whether the compiler works, but with another C library.
+// lacksGlibc reports whether the compiler works but targets a C library other than glibc.
 func lacksGlibc(ctx context.Context, compiler []string) bool {
 	args := slices.Concat(compiler[1:], []string{"-E", "-dM", "-include", "stdlib.h", "-"})
 	macros, err := exec.CommandContext(ctx, compiler[0], args...).Output()

@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// publish puts the code of the library into a file in the memory of this process, where it stays until that exits. It
-// returns a path by which descendants can load it. Unlike a file in the cache, this one cannot be deleted or damaged
-// during a sweep, and its path has no spaces or colons, which LD_PRELOAD cannot express.
+// publish copies the library into an in-memory file that lasts until this process exits, and returns a path that
+// descendants can load it from. Unlike a cache file, the copy cannot be deleted or corrupted during a sweep, and its
+// path never contains spaces or colons, which LD_PRELOAD treats as separators.
 func publish(code []byte) (path string, err error) {
 	fd, err := unix.MemfdCreate(libraryName, unix.MFD_CLOEXEC)
 	if err != nil {
@@ -21,13 +21,13 @@ func publish(code []byte) (path string, err error) {
 		return "", fmt.Errorf("cannot copy the preload library to memory: %v", err)
 	}
 
-	// In a container that shares the procfs of its host, the name of this process there is not its own ID.
+	// Look up our PID in procfs, because it differs from os.Getpid in a container that shares the host's procfs.
 	self, err := os.Readlink("/proc/self")
 	if err != nil {
 		unix.Close(fd)
 		return "", err
 	}
-	// The width is fixed because the size of the environment affects addresses.
+	// Pad the path to a fixed width, because the size of the environment affects the child's memory addresses.
 	const width = 32
 	path = fmt.Sprintf("/proc/%s/fd/%d", self, fd)
 	return strings.Repeat("/", width-len(path)) + path, nil

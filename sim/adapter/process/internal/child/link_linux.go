@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The channels to a process. Those before stdin are read.
+// The channels connected to a process. The simulator reads from the channels listed before stdin.
 const (
 	control = iota
 	stdout
@@ -24,10 +24,10 @@ const (
 	channels
 )
 
-// A link is the operating system's side of a [Process].
+// A link holds the operating system resources behind a [Process].
 type link struct {
 	cmd     *exec.Cmd
-	stop    func()                // kills the process group; nil unless it runs
+	stop    func()                // kills the process group; nil if the group is not running
 	ends    [channels]unix.PollFd // our end of each channel; -1 if closed
 	console *console
 	watch   watch
@@ -68,15 +68,15 @@ func (l *link) start(config *Config) (err error) {
 	l.cmd.ExtraFiles = []*os.File{hostFD - 3: theirs[control]}
 	l.cmd.Env = append(os.Environ(),
 		"LD_PRELOAD="+strings.TrimSpace(config.Library+" "+os.Getenv("LD_PRELOAD")),
-		// The width is fixed because the size of the environment affects addresses.
+		// Use fixed widths, because the size of the environment affects the child's memory addresses.
 		fmt.Sprintf("TICKETSIM_PRELOAD=%016x %016x %016x %-5t", config.Seed, in.Ino, out.Ino, config.Used != nil))
 	unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // see reap
 	withFixedAddresses(func() { l.stop, err = Launch(l.cmd) })
 	return err
 }
 
-// withFixedAddresses turns address space randomization off for the processes that start starts, since programs hash and
-// sort by address. Some containers forbid that, and most programs are deterministic even so.
+// withFixedAddresses calls start with address space randomization disabled for new processes, because programs may hash
+// or sort by address. This is best effort: some containers forbid it, and most programs are deterministic anyway.
 func withFixedAddresses(start func()) {
 	const query, addrNoRandomize = 0xffffffff, 0x40000
 	runtime.LockOSThread()
@@ -88,7 +88,7 @@ func withFixedAddresses(start func()) {
 	start()
 }
 
-// openChannel creates a channel and returns the child's end. Our end does not block.
+// openChannel creates a channel and returns the child's end. Our end is non-blocking.
 func (l *link) openChannel(channel int) (theirs *os.File, err error) {
 	var fds [2]int
 	if channel == control {
@@ -115,30 +115,30 @@ func (l *link) closeChannel(channel int) {
 	}
 }
 
-// limit starts a step that may use the given CPU time.
+// limit sets the CPU time limit for a new step.
 func (l *link) limit(cpu time.Duration) {
 	l.watch = newWatch(l.cmd.Process.Pid, l.cmd.SysProcAttr.Pgid, cpu)
 }
 
-// send sends a message that the process is waiting for. If the process is gone, the next receive says so.
+// send sends a message to the waiting process. If the process has exited, the next receive reports the error.
 func (l *link) send(m message) { unix.Write(l.fd(control), m.append(l.packet[:0])) }
 
 func (l *link) writeStdin(text string) error {
 	n, err := unix.Write(l.fd(stdin), []byte(text))
-	if err == unix.EPIPE { // If the process is gone, the next receive says so.
+	if err == unix.EPIPE { // the next receive reports whether the process exited
 		return nil
 	}
 	if n < len(text) {
-		return &Error{Kind: ErrBlocked, Detail: "it does not read stdin"}
+		return &Error{Kind: ErrBlocked, Detail: "it is not reading stdin"}
 	}
 	return nil
 }
 
-// receive returns the next message, valid until the next send or receive. All that the process printed before the
-// message is then in the console.
+// receive returns the next message, which is valid until the next send or receive. On return, the console contains
+// everything the process printed before sending the message.
 func (l *link) receive() (message, error) {
 	for {
-		// Poll looks at control first, so it cannot see a message and miss the output that came before.
+		// Poll checks the control channel first, so if it sees a message, it also sees any output that preceded it.
 		_, err := unix.Poll(l.ends[:stdin], int(watchInterval.Milliseconds()))
 		if err == unix.EINTR {
 			continue
@@ -146,7 +146,7 @@ func (l *link) receive() (message, error) {
 		if err != nil {
 			return message{}, os.NewSyscallError("poll", err)
 		}
-		// Both pipes are drained in any case, so that a flood on one does not lose what was written to the other.
+		// Always drain both pipes, so that exceeding the limit on one does not lose the other's output.
 		if err := cmp.Or(l.drain(stdout, l.console.addStdout), l.drain(stderr, l.console.addStderr)); err != nil {
 			return message{}, err
 		}
@@ -169,14 +169,13 @@ func (l *link) receive() (message, error) {
 	}
 }
 
-// faultSignals are those with which a program crashes. Any other comes from a call of kill, or from a limit of the
-// machine.
+// faultSignals lists the signals that indicate a crash. Any other signal comes from kill or from a resource limit.
 var faultSignals = []syscall.Signal{unix.SIGSEGV, unix.SIGBUS, unix.SIGILL, unix.SIGFPE, unix.SIGTRAP, unix.SIGABRT,
 	unix.SIGSYS, unix.SIGPIPE}
 
-// wasSignalled reports whether a signal other than a fault has ended a command.
+// wasSignaled reports whether a command was terminated by a signal that is not in faultSignals.
 func wasSignalled(state *os.ProcessState) bool {
-	const base = 128 // A shell, or a runtime that handles the signal, exits with this plus the number of the signal.
+	const base = 128 // shells, and runtimes that catch a signal, exit with 128 plus the signal number
 	status := state.Sys().(syscall.WaitStatus)
 	signal := syscall.Signal(status.ExitStatus() - base)
 	if status.Signaled() {
@@ -185,7 +184,7 @@ func wasSignalled(state *os.ProcessState) bool {
 	return unix.SignalName(signal) != "" && !slices.Contains(faultSignals, signal)
 }
 
-// drain passes the contents of a pipe to add, if the latest poll found any.
+// drain passes a pipe's contents to add if the latest poll found the pipe readable.
 func (l *link) drain(channel int, add func([]byte) error) error {
 	for more := l.ends[channel].Revents != 0; more; {
 		n, err := unix.Read(l.fd(channel), l.buffer[:])
@@ -216,8 +215,8 @@ func (l *link) close() {
 	}
 }
 
-// reap waits for the orphans of a killed group, which this process has adopted. In a container without an init process,
-// each run would otherwise leave a zombie.
+// reap waits for the orphaned members of a killed process group, which this process adopted as a subreaper. Otherwise,
+// every run would leave a zombie in containers that have no init process.
 func reap(group int) {
 	for {
 		if _, err := unix.Wait4(-group, nil, 0, nil); err != nil && err != unix.EINTR {

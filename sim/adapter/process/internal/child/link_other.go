@@ -4,7 +4,7 @@ package child
 
 import "time"
 
-// A link cannot be opened on this system.
+// A link is a stub on this platform, where openLink always fails.
 type link struct{}
 
 func openLink(*Config, *console) (*link, error) { return nil, &Error{Kind: ErrUnsupported} }

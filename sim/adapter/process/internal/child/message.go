@@ -6,7 +6,7 @@ import (
 	"ticketing/model/trace"
 )
 
-// A kind is the type of a message. preload/preload.h describes the kinds.
+// A kind is a message type. The kinds are documented in preload/preload.h.
 type kind uint32
 
 const (
@@ -28,14 +28,14 @@ const (
 	kindReset
 )
 
-// The values of a message of kindClose, as in enum closing.
+// Values of a kindClose message. They mirror enum closing in preload/preload.h.
 const (
 	socketClosed = iota
 	shutSending
 )
 
 const (
-	hostFD     = 60 // carries the messages in the child; shell scripts leave it alone
+	hostFD     = 60 // the child's descriptor for messages; high enough that shell scripts do not use it
 	headerSize = 24
 	dataMax    = 1 << 15
 )
@@ -45,7 +45,7 @@ type message struct {
 	kind  kind
 	conn  trace.ConnID
 	value int64
-	span  trace.Time // only to the library
+	span  trace.Time // set only in messages to the library
 	data  []byte
 }
 
@@ -57,7 +57,7 @@ func (m message) append(dst []byte) []byte {
 	return append(dst, m.data...)
 }
 
-// parseMessage returns a message that refers to packet, or one of kind 0 if packet is too short.
+// parseMessage decodes packet. The message's data aliases packet. If packet is too short, the message has kind 0.
 func parseMessage(packet []byte) message {
 	if len(packet) < headerSize {
 		return message{}

@@ -12,7 +12,7 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// Limits on one step. Those on time count CPU time, so that the load of the machine does not matter.
+// Per-step limits. The time limits measure CPU time, so they are independent of machine load.
 const (
 	startCPUMax = 10 * time.Second
 	stepCPUMax  = 2 * time.Second
@@ -25,48 +25,49 @@ var nextThread = choice.Label{Stream: choice.Schedule, Name: "process.thread"}
 // Config describes a process.
 type Config struct {
 	Library string // from [Library]
-	// Argv is the command and its arguments. It may be a script: the program that is simulated is the one that inherits
-	// both stdin and stdout.
+	// Argv is the command and its arguments. If the command is a script, the simulated program is whichever one
+	// inherits both stdin and stdout.
 	Argv   []string
 	Seed   uint64        // determines the program's random numbers
 	Source choice.Source // picks the thread that runs next; if nil, threads take turns
 	// Reserve is [adapter.Setup.Reserve]. If it is nil, the network must accept every write in full.
 	Reserve func(conn trace.ConnID, size int) (accepted int, pause trace.Time)
-	// Used, if not nil, gets the paths that the program opens for reading or examines, as it spells them. They include
-	// folders only if Java looks for classes in them.
+	// Used, if not nil, is called with each path the program opens for reading or stats, exactly as the program wrote
+	// it. Directories are reported only for Java, which searches them for classes.
 	Used func(path string)
 
 	cpuMax time.Duration // replaces stepCPUMax in tests
 }
 
-// Output is what a process did in one step, even if that failed. The slices are valid until the next step, and the
-// data of the effects for good.
+// Output describes what a process did in one step, even a failed step. The slices are valid until the next step, but
+// each effect's Data remains valid indefinitely.
 type Output struct {
-	Effects []adapter.Effect // dials, writes and closes, and reads during a preemption
-	Lines   []string         // complete lines of stdout, without their ends
-	Stderr  string           // all that it wrote there, at most 16 MiB
+	Effects []adapter.Effect // dials, writes, closes, and any reads made during a preemption
+	Lines   []string         // complete stdout lines, without newlines
+	Stderr  string           // everything written to stderr, up to 16 MiB
 }
 
-// A Process is a program in virtual time. It runs only during a call of its methods, which are not safe for concurrent
-// use. Times count from its start; if they go back, its clock stands still. After an error, every step fails.
+// A Process is a program running in virtual time. It runs only while one of its methods is executing, and it is not
+// safe for concurrent use. Times are relative to the start of the process. If time moves backward, the process's clock
+// stands still. After an error, all further steps fail.
 //
-// If a signal from outside ends the program, it is started again and brought to the same state, unnoticed.
+// If an external signal kills the program, it is transparently restarted and restored to the same state.
 type Process struct {
 	config   Config
 	pid      int
 	link     *link
 	console  console
-	journal  []exchange // all since its start; see revive.go
+	journal  []exchange // every exchange since the process started; see revive.go
 	conns    map[trace.ConnID]*conn
 	sockets  leak.Sockets
-	now      trace.Time       // the highest time of any step
-	effects  []adapter.Effect // of this step
+	now      trace.Time       // the latest time seen in any step
+	effects  []adapter.Effect // effects of the current step
 	deadline trace.Time
 	err      error
 }
 
-// Start starts a process and runs it until it is idle, at time 0. Unless that fails, the caller must call Close.
-// An error is an [*Error], or comes from the operating system.
+// Start starts a process at time 0 and runs it until it is idle. On success, the caller must call Close. Any error is
+// either an [*Error] or an operating system error.
 func Start(config Config) (*Process, Output, error) {
 	p := &Process{config: config, conns: map[trace.ConnID]*conn{}}
 	var err error
@@ -82,7 +83,7 @@ func Start(config Config) (*Process, Output, error) {
 	return p, out, nil
 }
 
-// Step delivers a Tick or an input from the network, and runs the process until it is idle.
+// Step delivers a Tick or a network input and runs the process until it is idle.
 func (p *Process) Step(now trace.Time, in *adapter.Input) (Output, error) {
 	if in.Kind == adapter.Tick {
 		p.resume(now, message{kind: kindTick, span: in.Jump})
@@ -92,7 +93,7 @@ func (p *Process) Step(now trace.Time, in *adapter.Input) (Output, error) {
 	return p.endStep()
 }
 
-// Send writes line and a newline to stdin, and runs the process until it is idle.
+// Send writes line and a newline to stdin and runs the process until it is idle.
 func (p *Process) Send(now trace.Time, line string) (Output, error) {
 	if p.err == nil {
 		p.err = p.writeStdin(line + "\n")
@@ -104,7 +105,7 @@ func (p *Process) Send(now trace.Time, line string) (Output, error) {
 // Deadline returns the time at which the process needs a Tick, or [trace.Never].
 func (p *Process) Deadline() trace.Time { return p.deadline }
 
-// LeakedSockets returns a failure if the process leaves sockets behind, and otherwise nil; see [leak.Sockets.Check].
+// LeakedSockets returns a failure if the process is leaking sockets, or nil otherwise; see [leak.Sockets.Check].
 func (p *Process) LeakedSockets(calls, addrs int) *trace.Failure {
 	return p.sockets.Check(p.now, calls, addrs)
 }
@@ -112,7 +113,7 @@ func (p *Process) LeakedSockets(calls, addrs int) *trace.Failure {
 // Pid returns the ID of the simulated process, which may be a descendant of the command.
 func (p *Process) Pid() int { return p.pid }
 
-// Close kills the process and its descendants. It may be called more than once, and returns nil.
+// Close kills the process and its descendants. It is idempotent and always returns nil.
 func (p *Process) Close() error {
 	p.link.close()
 	p.deadline = trace.Never
@@ -122,7 +123,7 @@ func (p *Process) Close() error {
 	return nil
 }
 
-// resume runs the process from an event until it is idle.
+// resume delivers an event and runs the process until it is idle.
 func (p *Process) resume(now trace.Time, event message) {
 	if p.err != nil {
 		return
@@ -133,7 +134,7 @@ func (p *Process) resume(now trace.Time, event message) {
 	p.err = p.serve(cmp.Or(p.config.cpuMax, stepCPUMax))
 }
 
-// serve handles the messages of the running process until it is idle.
+// serve handles messages from the running process until it is idle.
 func (p *Process) serve(cpuMax time.Duration) error {
 	p.link.limit(cpuMax)
 	for range messagesMax {
@@ -167,13 +168,13 @@ func (p *Process) serve(cpuMax time.Duration) error {
 		case kindUsed:
 			p.config.Used(string(m.data))
 		default:
-			return fmt.Errorf("the process writes to descriptor %d, which belongs to the simulator", hostFD)
+			return fmt.Errorf("the process wrote to descriptor %d, which is reserved for the simulator", hostFD)
 		}
 		if len(p.effects) > effectsMax {
-			return &Error{Kind: ErrFlood, Detail: fmt.Sprintf("over %d dials, writes and closes at once", effectsMax)}
+			return &Error{Kind: ErrFlood, Detail: fmt.Sprintf("over %d network operations in one step", effectsMax)}
 		}
 	}
-	return &Error{Kind: ErrSpin, Detail: fmt.Sprintf("%d thread switches and socket calls at once", messagesMax)}
+	return &Error{Kind: ErrSpin, Detail: fmt.Sprintf("%d thread switches and socket calls in one step", messagesMax)}
 }
 
 func (p *Process) answer(n int, pause trace.Time) {
@@ -187,7 +188,7 @@ func (p *Process) chooseThread(n int) int {
 	return p.config.Source.Choose(nextThread, n)
 }
 
-// endStep collects the output of a step, and kills the process if the step has failed.
+// endStep collects a step's output and kills the process if the step failed.
 func (p *Process) endStep() (Output, error) {
 	out := Output{Effects: p.effects, Lines: p.console.takeLines(p.err != nil), Stderr: p.console.takeStderr()}
 	p.effects = p.effects[:0]

@@ -7,35 +7,36 @@ import (
 	"time"
 )
 
-// A signal from outside, such as the one with which the kernel frees memory, says nothing about a client. Nor need it
-// disturb a run, because a process is deterministic: a new one that is told all that the old one was told arrives at
-// the same state. If that one ends at the same point too, the program has brought the signal on itself.
+// This file restarts processes that are killed by an external signal, such as one from the kernel's OOM killer. Such a
+// signal is not the client's fault and need not affect the run: the program is deterministic, so replaying the same
+// inputs brings a new process to the same state. If the new process dies at the same point, the program itself caused
+// the signal.
 
 const (
-	// deathsMax is how often a signal may end a process between two of its messages.
+	// deathsMax is how many times a process may be killed between two of its messages before the simulator gives up.
 	deathsMax = 3
-	// journalMax bounds the exchanges that are kept, at about 100 MB. A usual run has some thousands.
+	// journalMax limits the journal to about 100 MB. A typical run has a few thousand exchanges.
 	journalMax = 1 << 20
 )
 
-// An exchange is an entry in the journal of a process. Exactly one field is set.
+// An exchange is an entry in a process's journal. Exactly one field is set.
 type exchange struct {
-	stdin    string   // what was written to the process
+	stdin    string   // text written to the process's stdin
 	sent     *message // to the process
 	received *message // from the process
 }
 
-// errDiverged means that a new process has not done what its predecessor did.
+// errDiverged indicates that a restarted process behaved differently from the original.
 var errDiverged = errors.New("the process is not deterministic")
 
-// remember adds e to the journal, unless that is full.
+// remember appends e to the journal unless the journal is full.
 func (p *Process) remember(e exchange) {
 	if len(p.journal) < journalMax {
 		p.journal = append(p.journal, e)
 	}
 }
 
-// kept returns a copy of m that shares no memory with it.
+// clone returns a deep copy of m.
 func (m message) kept() *message {
 	m.data = bytes.Clone(m.data)
 	return &m
@@ -51,8 +52,8 @@ func (p *Process) send(m message) {
 	p.link.send(m)
 }
 
-// receive returns the next message of the process, in a step that may use the given CPU time. If a signal from outside
-// has ended the process, the message comes from a new one that has taken its place.
+// receive returns the process's next message. cpuMax is the step's CPU time limit. If an external signal killed the
+// process, receive restarts it and returns the new process's message.
 func (p *Process) receive(cpuMax time.Duration) (message, error) {
 	m, err := p.link.receive()
 	if isSignalled(err) {
@@ -64,14 +65,14 @@ func (p *Process) receive(cpuMax time.Duration) (message, error) {
 	return m, err
 }
 
-// revive replaces a process that has ended with the error death, and returns the next message of the new one.
+// revive restarts a killed process and returns the new process's next message. death is the original exit error.
 func (p *Process) revive(death error, cpuMax time.Duration) (message, error) {
 	if len(p.journal) == journalMax {
-		return message{}, &Error{Kind: ErrKilled, Detail: fmt.Sprintf("%v, in a run too long to repeat", death)}
+		return message{}, &Error{Kind: ErrKilled, Detail: fmt.Sprintf("%v, in a run too long to replay", death)}
 	}
 
 	printed := p.console
-	samePoint := true // every process has ended after the whole journal
+	samePoint := true // every replacement so far died after replaying the whole journal
 	for range deathsMax - 1 {
 		err := p.catchUp()
 		samePoint = samePoint && err == nil
@@ -82,7 +83,7 @@ func (p *Process) revive(death error, cpuMax time.Duration) (message, error) {
 				return m, err
 			}
 		}
-		if !isSignalled(err) { // The new process has gone another way, so it tells nothing about the old one.
+		if !isSignalled(err) { // the replacement diverged, so report the original failure
 			p.console = printed
 			return message{}, death
 		}
@@ -93,7 +94,7 @@ func (p *Process) revive(death error, cpuMax time.Duration) (message, error) {
 	return message{}, &Error{Kind: ErrKilled, Detail: fmt.Sprintf("%v, %d times in a row", death, deathsMax)}
 }
 
-// catchUp starts a new process and takes it through the journal.
+// catchUp starts a new process and replays the journal to it.
 func (p *Process) catchUp() error {
 	p.link.close()
 	p.console = console{}
@@ -119,7 +120,8 @@ func (p *Process) catchUp() error {
 	return nil
 }
 
-// receiveAgain expects a message that the process before this one has sent. The run has already seen its effects.
+// receiveAgain checks that the restarted process sends the same message as the original. It does not act on the
+// message, whose effects were already applied.
 func (p *Process) receiveAgain(want *message) error {
 	p.link.limit(startCPUMax)
 	m, err := p.link.receive()
@@ -130,14 +132,14 @@ func (p *Process) receiveAgain(want *message) error {
 		p.pid = int(m.value)
 	case !bytes.Equal(m.append(nil), want.append(nil)):
 		return errDiverged
-	case m.kind == kindIdle: // A step has ended, and what it has printed was delivered at the time.
+	case m.kind == kindIdle: // end of a step; discard its output, which was already delivered
 		p.console.takeLines(false)
 		p.console.takeStderr()
 	}
 	return nil
 }
 
-// isSignalled reports whether err is the end of a process that a signal from outside may have caused.
+// isSignaled reports whether err describes an exit that an external signal may have caused.
 func isSignalled(err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && e.signalled

@@ -13,31 +13,32 @@ import (
 
 const (
 	watchInterval = 250 * time.Millisecond
-	asleepMax     = 8                     // samples in a row
+	asleepMax     = 8                     // consecutive idle samples before a process counts as blocked
 	clockTick     = 10 * time.Millisecond // the unit of CPU time in procfs
 )
 
-// A watch finds out why a step does not end. Real time only decides when it looks: a process that is merely waiting for
-// a CPU or a disk neither uses CPU time nor is asleep.
+// A watchdog detects a step that never finishes, either because the process is spinning or because it is blocked. Real
+// time controls only when samples are taken. A slow machine causes no false alarms, because a process waiting for a CPU
+// or disk uses no CPU time and does not count as asleep.
 type watch struct {
 	pid, group int
 	cpuMax     time.Duration
 
-	due         time.Time // of the next sample
+	due         time.Time // when the next sample is due
 	sampled     bool
-	first, last time.Duration // CPU time of the group at those samples
-	asleep      int           // samples in a row without a sign of life
-	exited      bool          // the command has ended, though its descendants may keep the pipes open
+	first, last time.Duration // the group's CPU time at the first and latest samples
+	asleep      int           // consecutive samples with no activity
+	exited      bool          // the command exited, though its descendants may keep the pipes open
 }
 
 func newWatch(pid, group int, cpuMax time.Duration) watch {
 	return watch{pid: pid, group: group, cpuMax: cpuMax, due: time.Now().Add(watchInterval)}
 }
 
-// progress notes a sign of life.
+// progress records that the process is still active.
 func (w *watch) progress() { w.asleep = 0 }
 
-// check takes a sample if one is due, and returns an error if the process spins or is blocked.
+// check takes a sample if one is due and returns an error if the process is spinning or blocked.
 func (w *watch) check() error {
 	if time.Now().Before(w.due) {
 		return nil
@@ -48,13 +49,13 @@ func (w *watch) check() error {
 	cpu, threads := sampleGroup(w.group)
 	awake := slices.ContainsFunc(threads, func(dir string) bool { return readStat(dir + "/stat").awake })
 	if slices.ContainsFunc(threads, func(dir string) bool { return readStat(dir + "/stat").stopped }) {
-		_ = syscall.Kill(-w.group, syscall.SIGCONT) // A signal from outside is no reason to give up on a step.
+		_ = syscall.Kill(-w.group, syscall.SIGCONT) // resume a process that an external signal stopped
 	}
 	if !w.sampled {
 		w.sampled, w.first = true, cpu
 	}
 	w.asleep++
-	if awake || cpu > w.last+clockTick { // the housekeeping of an idle runtime adds a tick now and then
+	if awake || cpu > w.last+clockTick { // allow one tick for an idle runtime's housekeeping
 		w.progress()
 	}
 	w.last = cpu
@@ -68,8 +69,8 @@ func (w *watch) check() error {
 	return nil
 }
 
-// explainBlock says what the kernel knows about a group that is asleep. It looks at all of the group, because a shell
-// that has loaded the library may have started a program that has not.
+// explainBlock uses procfs to describe why a process group is blocked. It inspects the whole group, because a shell
+// that loaded the preload library may have started a program that did not.
 func (w *watch) explainBlock() error {
 	var waits []string
 	_, threads := sampleGroup(w.group)
@@ -78,15 +79,15 @@ func (w *watch) explainBlock() error {
 		if maps != "" && !strings.Contains(maps, libraryName) { // A zombie has no maps.
 			return &Error{Kind: ErrNoPreload, Detail: name + " has not loaded it"}
 		}
-		if !strings.Contains(wait, "futex") { // That is where threads wait for their turn.
+		if !strings.Contains(wait, "futex") { // futex waiters are just waiting to be scheduled
 			waits = append(waits, name+" is in "+wait)
 		}
 	}
 	return &Error{Kind: ErrBlocked, Detail: strings.Join(waits, ", ")}
 }
 
-// sampleGroup returns the CPU time of a process group and the directories of its threads in procfs. It leaves out the
-// leader, which is the guard of [Launch].
+// sampleGroup returns a process group's total CPU time and the procfs directories of its threads. It skips the group
+// leader, which is the guard process started by [Launch].
 func sampleGroup(group int) (cpu time.Duration, threads []string) {
 	processes, _ := filepath.Glob("/proc/[0-9]*")
 	for _, dir := range processes {
@@ -99,7 +100,7 @@ func sampleGroup(group int) (cpu time.Duration, threads []string) {
 	return cpu, threads
 }
 
-// readText returns the contents of a file without surrounding space, or "" if it cannot be read.
+// readText returns a file's contents with surrounding white space trimmed, or "" if the file cannot be read.
 func readText(path string) string {
 	text, _ := os.ReadFile(path)
 	return strings.TrimSpace(string(text))
@@ -107,16 +108,16 @@ func readText(path string) string {
 
 // A stat describes a process or thread.
 type stat struct {
-	awake   bool // running, or held up by the machine or a debugger
-	stopped bool // by a signal such as SIGSTOP
+	awake   bool // runnable, waiting for I/O, or stopped by a debugger
+	stopped bool // stopped by a signal such as SIGSTOP
 	exited  bool
 	group   int
-	cpu     time.Duration // includes the children that it has waited for
+	cpu     time.Duration // includes the CPU time of reaped children
 }
 
-// readStat parses a file in the format of proc_pid_stat(5). The result is zero if the process is gone.
+// readStat parses a proc_pid_stat(5) file. It returns the zero value if the process no longer exists.
 func readStat(path string) stat {
-	const state, pgrp, utime, stime, cutime, cstime, threads = 0, 2, 11, 12, 13, 14, 17 // fields after the name
+	const state, pgrp, utime, stime, cutime, cstime, threads = 0, 2, 11, 12, 13, 14, 17 // field indexes after comm
 	text := readText(path)
 	fields := strings.Fields(text[strings.LastIndexByte(text, ')')+1:])
 	if len(fields) <= threads {

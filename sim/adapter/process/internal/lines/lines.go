@@ -1,19 +1,20 @@
-// Package lines prints and parses the protocol between ticketsim and a driver, which is a program that passes calls on
-// to a client library. The driver reads the lines marked > on stdin and writes those marked < to stdout:
+// Package lines formats and parses the line protocol between ticketsim and a driver, a program that forwards calls to a
+// client library. The driver reads the lines marked > from stdin and writes the lines marked < to stdout:
 //
-//	< ready wire=0.3|0.4 [TRAIT]...   once, first; see ParseReady
-//	> new SECRET ADDR...              once: create the client; "-" is the empty secret
-//	> acquire OP KEY WAIT LEASE       times are whole seconds
-//	> release OP ACQUIRE-OP           release what that acquire was granted
-//	> cancel OP                       only with the trait cancel; the call may have returned already
+//	< ready wire=0.3|0.4 [TRAIT]...   must be the first line; see ParseReady
+//	> new SECRET ADDR...              create the client (sent once); "-" means an empty secret
+//	> acquire OP KEY WAIT LEASE       WAIT and LEASE are in whole seconds
+//	> release OP ACQUIRE-OP           release the grant returned by ACQUIRE-OP
+//	> cancel OP                       requires the cancel trait; the call may have already returned
 //	< ret OP OUTCOME [TEXT]           once for each acquire and release, in any order
-//	< ret OP granted TOKEN [MS]       MS is for how many more milliseconds the client says that the grant is valid
+//	< ret OP granted TOKEN [MS]       MS is the grant's remaining validity in milliseconds, as the client reports it
 //
-// An OP is a decimal number that is never reused. Calls run concurrently. The driver exits at the end of its input.
-// The outcomes are those of package trace, and "crashed". "timed-out" stands for [trace.Expired], because it may come
-// from the client's own timer. An outcome may be followed by a colon and a [trace.Cause], as in "failed:cancelled".
+// OP is a decimal call number that is never reused. Calls run concurrently. The driver exits when stdin reaches EOF.
+// OUTCOME is the name of a [trace.Outcome], or "crashed". "timed-out" maps to [trace.Expired], because the timeout may
+// come from the client's own timer. An outcome may be followed by a colon and a [trace.Cause], as in
+// "failed:cancelled".
 //
-// Any other line on stdout belongs to the client's log, like those on stderr.
+// All other lines on stdout, and everything on stderr, go to the client's log.
 //
 // Lines are passed without their newline. Secrets, addresses and keys must not contain white space.
 package lines
@@ -48,8 +49,8 @@ func Release(op, acquire uint64) string { return fmt.Sprintf("release %d %d", op
 // Cancel returns the line that cancels a call.
 func Cancel(op uint64) string { return fmt.Sprintf("cancel %d", op) }
 
-// IsProtocol reports whether a line of a driver's stdout is meant for the simulator, and not for the log: its first
-// word is "ready" or "ret".
+// IsProtocol reports whether a line from a driver's stdout is a protocol message rather than log output, that is,
+// whether its first word is "ready" or "ret".
 func IsProtocol(line string) bool {
 	for word := range strings.FieldsSeq(line) {
 		return word == "ready" || word == "ret"
@@ -57,7 +58,7 @@ func IsProtocol(line string) bool {
 	return false
 }
 
-// The outcomes that a driver can report. In a line, each has the name that its String method returns.
+// The outcomes a driver can report. The protocol uses the names returned by their String method.
 var (
 	ofAcquire = []trace.Outcome{trace.Granted, trace.Busy, trace.Expired, trace.Refused, trace.Declined}
 	ofRelease = []trace.Outcome{trace.Released, trace.NotFound}
@@ -65,33 +66,33 @@ var (
 	outcomes  = slices.Concat(ofAcquire, ofRelease, ofAnyCall)
 )
 
-// causes lists those that a driver can report. It cannot close its client.
+// causes lists the causes a driver can report. trace.CauseClosed is absent because a driver cannot close its client.
 var causes = []trace.Cause{
 	trace.CauseFull, trace.CauseCancelled, trace.CauseDeadline, trace.CauseRefused, trace.CauseExpired,
 	trace.CauseResent,
 }
 
-// crashed stands in place of an outcome; see [Return.Crashed].
+// crashed is the word a driver prints instead of an outcome when a call crashes; see [Return.Crashed].
 const crashed = "crashed"
 
-// A Return is the end of a call.
+// A Return is the result of a call.
 type Return struct {
 	Op      uint64
-	Outcome trace.Outcome // what the client's API claims about the lock; none if Crashed
-	Cause   trace.Cause   // how the API explains the outcome, if it does
-	Crashed bool          // the call ended with a panic, or an exception that is not part of the API
+	Outcome trace.Outcome // the outcome reported by the client's API; zero if Crashed
+	Cause   trace.Cause   // the cause reported by the API, if any
+	Crashed bool          // the call panicked or threw an exception that is not part of the API
 	Token   uint64        // the fencing token, if the outcome is Granted
-	Valid   time.Duration // for how much longer the client says that the grant is valid, or 0
-	Text    string        // the rest of the line: the token, or the API's name of the error
+	Valid   time.Duration // the grant's remaining validity as reported by the client, or 0
+	Text    string        // the rest of the line: the token or the API's error name
 }
 
-// EndsAcquire reports whether an acquire can have the outcome of r.
+// EndsAcquire reports whether r's outcome is valid for an acquire.
 func (r Return) EndsAcquire() bool { return !slices.Contains(ofRelease, r.Outcome) }
 
-// EndsRelease reports whether a release can have the outcome of r.
+// EndsRelease reports whether r's outcome is valid for a release.
 func (r Return) EndsRelease() bool { return !slices.Contains(ofAcquire, r.Outcome) }
 
-// ParseReturn parses a "ret" line. An error quotes the line and says what was expected.
+// ParseReturn parses a "ret" line. If the line is malformed, the error quotes it and describes the expected format.
 func ParseReturn(line string) (Return, error) {
 	r, err := parseReturn(strings.Fields(line))
 	if err != nil {
@@ -105,7 +106,7 @@ func parseReturn(words []string) (r Return, err error) {
 		return r, errors.New(`expected "ret OP OUTCOME [TEXT]"`)
 	}
 	if r.Op, err = strconv.ParseUint(words[1], 10, 64); err != nil {
-		return r, errors.New("OP must be the number of a call")
+		return r, errors.New("OP must be a call number")
 	}
 	outcome, cause, explained := strings.Cut(words[2], ":")
 	if explained {
@@ -137,7 +138,7 @@ func (r *Return) parseGrant() (err error) {
 	}
 	millis, err := strconv.ParseUint(cmp.Or(valid, "0"), 10, 40)
 	if err != nil {
-		return errors.New("only the whole milliseconds for which the grant is valid may follow the token")
+		return errors.New("the token may be followed only by the grant's remaining validity, in whole milliseconds")
 	}
 	r.Valid = time.Duration(millis) * time.Millisecond
 	return nil

@@ -13,15 +13,15 @@ import (
 	"ticketing/model/trace"
 )
 
-// numberMax bounds the numbers of a "ready" line. In milliseconds, it is an hour.
+// numberMax is the largest number allowed in a "ready" line. It equals one hour in milliseconds.
 const numberMax = 3_600_000
 
-// ParseReady parses a driver's first line. After "ready" come words in any order, of which only wire=0.3 or wire=0.4 is
-// required. Each sets the field of [trace.Traits] with the same name: a flag such as cancel, a count such as lane=8, or
-// milliseconds such as shortest-timeout=500. build=WORD names the version of the library. sim/drivers/README.md lists
-// them all.
+// ParseReady parses a driver's first line: the word "ready" followed by traits in any order. Only wire=0.3 or wire=0.4
+// is required. Each trait sets the [trace.Traits] field of the same name and is a flag (cancel), a count (lane=8) or a
+// duration in milliseconds (shortest-timeout=500). In addition, build=WORD identifies the library version. See
+// sim/drivers/README.md for the full list.
 //
-// An error quotes the line and says what was expected.
+// If the line is malformed, the error quotes it and describes the expected format.
 func ParseReady(line string) (trace.Traits, error) {
 	words := strings.Fields(line)
 	isWire := func(word string) bool { return strings.HasPrefix(word, "wire=") }
@@ -60,7 +60,7 @@ func fieldsOf(t *trace.Traits) map[string]any {
 		"capacity":         &t.Capacity,
 		"lane":             &t.Lane,
 		"slow-leader":      &t.SlowLeader,
-		"build":            nil, // it only has to change the line
+		"build":            nil, // affects only the build hash, which covers the whole line
 	}
 }
 

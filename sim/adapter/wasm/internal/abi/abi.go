@@ -1,5 +1,5 @@
-// Package abi defines the messages between package wasm, the host, and package guest. Inputs and effects are frequent
-// and have a binary encoding. The other messages are JSON.
+// Package abi defines the messages exchanged between the host (package wasm) and package guest. Inputs and effects use
+// a binary encoding because they are frequent. Other structured messages use JSON.
 package abi
 
 import (
@@ -10,7 +10,8 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// Version changes with every incompatible change to this package, or to the functions that a guest imports and exports.
+// Version must be incremented on any incompatible change to this package or to a guest's imported and exported
+// functions.
 const Version = 5
 
 // A Kind is the type of a message from the guest.
@@ -21,9 +22,9 @@ const (
 	KindHello   Kind = iota // a Hello
 	KindEffect              // the result of AppendEffect
 	KindFailure             // a trace.Failure that ends the run
-	KindFinding             // a trace.Failure after which the client can go on
-	KindError               // the text of the error that kept the client from starting
-	KindStacks              // a dump of runtime.Stack, for the KindFailure that follows or for an empty message
+	KindFinding             // a trace.Failure that does not end the run
+	KindError               // the error message from a client that failed to start
+	KindStacks              // runtime.Stack output, sent before a KindFailure or when the host requests it
 )
 
 // Hello is the first message from the guest.
@@ -32,11 +33,11 @@ type Hello struct {
 	Traits  trace.Traits
 }
 
-// Setup is the first message to the guest in each run; see [adapter.Setup]. All further messages are inputs,
-// except that an empty one asks for KindStacks.
+// Setup is the first message sent to the guest in each run; see [adapter.Setup]. Every later message is either an input
+// or an empty message, which requests a stack dump.
 type Setup struct {
 	Addrs     []string
-	Secret    []byte // JSON would alter a string that is not UTF-8
+	Secret    []byte // not a string, because JSON would corrupt invalid UTF-8
 	Seed      uint64
 	OwnerBase uint64
 	Tuning    json.RawMessage
@@ -50,7 +51,7 @@ func AppendInput(dst []byte, in *adapter.Input) []byte {
 	return append(appendString(dst, in.Key), in.Data...)
 }
 
-// ParseInput decodes the result of [AppendInput]. The Data of the input refers to data.
+// ParseInput decodes the result of [AppendInput]. The returned input's Data field aliases data.
 func ParseInput(data []byte) adapter.Input {
 	r := reader(data)
 	return adapter.Input{
@@ -73,14 +74,14 @@ func ParseInput(data []byte) adapter.Input {
 	}
 }
 
-// AppendEffect appends the encoding of e to dst, with the optional details Valid, Lease and Cause.
+// AppendEffect appends the encoding of e to dst. Of the optional fields, it encodes only Valid, Lease and Cause.
 func AppendEffect(dst []byte, e *adapter.Effect) []byte {
 	dst = appendNumbers(dst, uint64(e.Kind), uint64(e.Outcome), uint64(e.Op), uint64(e.Conn), e.Token, uint64(e.Valid),
 		uint64(e.Lease), uint64(e.Cause))
 	return append(appendString(dst, e.Addr), e.Data...)
 }
 
-// ParseEffect decodes the result of [AppendEffect]. The Data of the effect refers to data.
+// ParseEffect decodes the result of [AppendEffect]. The returned effect's Data field aliases data.
 func ParseEffect(data []byte) adapter.Effect {
 	r := reader(data)
 	return adapter.Effect{

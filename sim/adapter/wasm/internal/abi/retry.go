@@ -6,12 +6,12 @@ import (
 	"ticketing/client/demux"
 )
 
-// FullRetries returns how many tries the guest named full gives a client.Retry in a run with the given options, and the
-// longest pause between two of them. The simulator sees all tries as one call, so the host adds that pause to the
+// FullRetries returns the number of attempts the "full" guest allows a client.Retry under the given options, and the
+// longest pause between attempts. The simulator sees all attempts as a single call, so the host adds this pause to the
 // guest's slack.
 //
-// A long slack leaves the contract little to judge, so most runs have a single short pause. Only those with the
-// smallest tables, in which acquires are refused most often, use up the default of ten tries.
+// A large slack weakens the timing checks, so most runs allow only one retry after a short pause. The default of ten
+// attempts is used only in runs with the smallest tables, where acquires are rejected most often.
 func FullRetries(tuning *demux.Options) (tries int, longestPause time.Duration) {
 	if 1 <= tuning.MaxAcquires && tuning.MaxAcquires <= 2 {
 		return 10, 1500 * time.Millisecond

@@ -1,4 +1,4 @@
-// Command faulty is a guest whose acquires do what their key says.
+// Command faulty is a test guest in which each acquire's key selects its behavior.
 package main
 
 import (
@@ -98,7 +98,7 @@ func act(ctx context.Context, env *guest.Env, key string) {
 	}
 }
 
-// describeTransport prints the results of a dial, of all reads, and of the close.
+// describeTransport prints the results of dialing, reading from and closing a connection.
 func describeTransport(ctx context.Context, env *guest.Env) {
 	conn, err := env.Dial(ctx, env.Addrs[0])
 	fmt.Println("dial:", err)
@@ -121,7 +121,7 @@ func recurse(depth int) {
 	recurse(depth - 1)
 }
 
-// echo returns what it reads, for one second.
+// echo echoes incoming data for one second.
 func echo(ctx context.Context, env *guest.Env) {
 	conn, err := env.Dial(ctx, env.Addrs[0])
 	if err != nil {

@@ -18,7 +18,7 @@ var (
 	signal = make(chan struct{}, 1)
 )
 
-// passPoints passes one preemption point of each kind, and the places that must not have one.
+// passPoints runs through one preemption point of each kind, as well as code that must not contain any.
 func passPoints(env *guest.Env) {
 	mutex.Lock()
 	inlinable()
@@ -50,7 +50,7 @@ func newCounter(n int) func() int {
 	}
 }
 
-// A doneContext has a method that package guest calls.
+// A doneContext is a custom context that makes package guest call back into client code.
 type doneContext struct{ context.Context }
 
 func (doneContext) Err() error {

@@ -1,4 +1,4 @@
-// Writes to stdout and stderr. How much a program logs there must not change its run.
+// Handling of writes to stdout and stderr. The amount a program logs must not affect the run.
 #include "preload.h"
 
 #include <fcntl.h>
@@ -10,7 +10,7 @@ static bool starts_with_word(const char *text, const char *end, const char *word
     return text + size == end || text[size] == ' ';
 }
 
-// has_protocol reports whether a write has a line for the host, as opposed to a line of the log; see package lines.
+// has_protocol reports whether a write contains a protocol line rather than just log output; see package lines.
 static bool has_protocol(const struct iovec *part) {
     const char *line = part->iov_base, *end = line + part->iov_len;
     while (line < end) {
@@ -21,16 +21,17 @@ static bool has_protocol(const struct iovec *part) {
     return false;
 }
 
-// console_prepare comes before every write. It ignores those that go elsewhere.
+// console_prepare is called before every write. It ignores descriptors other than stdout and stderr.
 void console_prepare(int fd, const struct iovec *parts, int count) {
     if (!self || (fd != STDOUT_FILENO && fd != STDERR_FILENO) || sock_of(fd)) return;
 
-    // Node.js makes both pipes non-blocking. Whether one is full depends on how soon the host reads it, and no event
-    // would say that it has room again. The host reads during the step, so a write that blocks always ends.
+    // Node.js makes both pipes non-blocking, so switch them back. Otherwise a write's result would depend on how
+    // quickly the host drains the pipe, and no event would signal that the pipe is writable again. Blocking is safe
+    // because the host keeps reading throughout the step.
     int flags = fcntl(fd, F_GETFL);
     if (flags >= 0 && flags & O_NONBLOCK) fcntl(fd, F_SETFL, flags & ~O_NONBLOCK);
 
-    // A thread that ends a call has got something done. One that only logs may still be in a busy loop.
+    // Completing a call counts as progress. Logging does not, because a busy loop may log too.
     for (int i = 0; fd == STDOUT_FILENO && i < count; i++) {
         if (has_protocol(&parts[i])) spin_end();
     }

@@ -1,4 +1,5 @@
-// Opening files. Those that describe the machine get simulated contents, and the host can learn of all others.
+// Hooks for opening files. Files that describe the machine get simulated contents. Other files can be reported to the
+// host.
 #include "preload.h"
 
 #include <dirent.h>
@@ -19,7 +20,7 @@ static const struct {
     {"/sys/devices/system/cpu/present", "0\n"},
 };
 
-// simulated_text returns what a file contains in the simulation, or NULL if that is what it really contains.
+// simulated_text returns a file's simulated contents, or NULL if the file is not simulated.
 static const char *simulated_text(const char *path) {
     for (size_t i = 0; i < sizeof fixed_files / sizeof *fixed_files; i++) {
         if (strcmp(path, fixed_files[i].path) == 0) return fixed_files[i].text;
@@ -41,8 +42,8 @@ static int open_text(const char *text) {
     return fd;
 }
 
-// real_path returns the kernel's name for a path, which differs if it has the simulated process ID. The result is valid
-// until the next call.
+// real_path rewrites a /proc path containing the simulated process ID to use /proc/self, and returns other paths
+// unchanged. The result is valid until the next call.
 static const char *real_path(const char *path) {
     static char real[PATH_MAX];
     if (strncmp(path, "/proc/", 6) != 0) return path;
@@ -55,7 +56,7 @@ static const char *real_path(const char *path) {
 HOOK int openat(int dir, const char *path, int flags, ...) {
     va_list list;
     va_start(list, flags);
-    mode_t mode = va_arg(list, mode_t); // The kernel ignores it unless the flags ask for it.
+    mode_t mode = va_arg(list, mode_t); // The kernel ignores mode unless the flags require it.
     va_end(list);
 
     PASS_THROUGH(openat, dir, path, flags, mode);
@@ -80,12 +81,13 @@ static ssize_t read_random(void *file, char *buffer, size_t size) { return rando
 
 static int close_random(void *file) { return fclose(file); }
 
-// stdio reads without going through the hooks. So a stream of a random device is wrapped in one that never reads it.
+// Reads inside stdio bypass the hooks, so wrap any stream opened on a random device in a stream that returns simulated
+// bytes.
 static FILE *with_simulated_randomness(FILE *file) {
     if (!file || !is_random_device(fileno(file))) return file;
     FILE *wrapper = fopencookie(file, "r", (cookie_io_functions_t){.read = read_random, .close = close_random});
     if (!wrapper) die("no memory for a simulated file");
-    wrapper->_fileno = fileno(file); // The streams of C++ read the descriptor.
+    wrapper->_fileno = fileno(file); // C++ streams read the descriptor directly.
     return wrapper;
 }
 
@@ -110,8 +112,8 @@ HOOK ssize_t readlink(const char *path, char *target, size_t size) {
     return REAL(readlink)(simulated() ? real_path(path) : path, target, size);
 }
 
-// A runtime may depend on a file that it has only looked at. Python opens the compiled form of a module instead of its
-// source, and Java leaves the archives and folders of its class path alone until it needs a class.
+// Report stat calls too, because a runtime may depend on a file it has not opened. Python opens a module's bytecode
+// instead of its source, and Java does not open class path entries until it needs a class.
 HOOK int stat(const char *path, struct stat *st) {
     if (!simulated()) return fstatat(AT_FDCWD, path, st, 0);
     int result = fstatat(AT_FDCWD, real_path(path), st, 0);
@@ -121,7 +123,7 @@ HOOK int stat(const char *path, struct stat *st) {
 
 HOOK int stat64(const char *path, struct stat64 *st) { return stat(path, (struct stat *)st); }
 
-// Programs that were built for a glibc before 2.33 call this.
+// Programs built against glibc versions before 2.33 call this instead of stat.
 HOOK int __xstat(int version, const char *path, struct stat *st) { return stat(path, st); }
 
 HOOK int __xstat64(int version, const char *path, struct stat64 *st) { return stat64(path, st); }

@@ -1,25 +1,26 @@
-// The machine, as far as it differs between runs or computers: process IDs, CPUs and memory.
+// Simulation of machine properties that vary between runs or computers: process IDs, CPUs and memory.
 #include "preload.h"
 
 #include <sched.h>
 #include <signal.h>
 #include <sys/sysinfo.h>
 
-// Programs seed their generators with the process ID and name files after it. So it comes from the seed, and is above
-// every ID that the kernel can assign. Those of the threads follow it, and the parent has the lowest.
+// The simulated process ID is derived from the seed, because programs use it to seed random number generators and to
+// name files. It is higher than any ID the kernel can assign. Thread IDs count up from it, and the parent's ID is
+// PID_MIN.
 enum { PID_MIN = 1 << 22 };
 
 #define MEMORY (8L << 30)
 
 static pid_t process_id; // 0 unless the process is simulated
 
-// machine_init gives the process its ID.
+// machine_init assigns the simulated process ID.
 void machine_init(uint64_t random) { process_id = PID_MIN + 1 + random % PID_MIN; }
 
-// machine_leave gives a forked child its real ID back.
+// machine_leave restores the real process ID in a forked child.
 void machine_leave(void) { process_id = 0; }
 
-// real_pid returns the kernel's name for a process ID that the program has used.
+// real_pid translates a process ID as seen by the program to the kernel's ID.
 static pid_t real_pid(pid_t pid) {
     if (process_id && pid == process_id) return REAL(getpid)();
     return pid == PID_MIN ? REAL(getppid)() : pid;
@@ -33,8 +34,9 @@ HOOK pid_t gettid(void) { return simulated() ? process_id + thread_number() : RE
 
 HOOK int kill(pid_t pid, int signal) { return REAL(kill)(real_pid(pid), signal); }
 
-// Runtimes choose their garbage collector and the sizes of their pools and heaps by the CPUs and the memory. There is
-// one CPU, which also tells them that it is useless to spin for a lock. file.c has the files that say the same.
+// Runtimes choose their garbage collector, pool sizes and heap size based on the CPU count and available memory, so
+// both are fixed. Reporting a single CPU also discourages spinning on locks. file.c simulates the matching files in
+// /proc and /sys.
 
 HOOK int sched_getaffinity(pid_t pid, size_t size, cpu_set_t *set) {
     PASS_THROUGH(sched_getaffinity, pid, size, set);
@@ -48,7 +50,7 @@ HOOK int pthread_getaffinity_np(pthread_t id, size_t size, cpu_set_t *set) {
     return sched_getaffinity(0, size, set);
 }
 
-// All drivers would crowd on the real CPU 0, which may not even be available.
+// Ignore affinity changes, which would pin every driver to the real CPU 0. That CPU may not even be available.
 HOOK int sched_setaffinity(pid_t pid, size_t size, const cpu_set_t *set) {
     return simulated() ? 0 : REAL(sched_setaffinity)(pid, size, set);
 }
@@ -57,7 +59,7 @@ HOOK int pthread_setaffinity_np(pthread_t id, size_t size, const cpu_set_t *set)
     return simulated() ? 0 : REAL(pthread_setaffinity_np)(id, size, set);
 }
 
-// If this call works, .NET times it with a loop that doubles in length until the clock has moved.
+// Fail under .NET, which would otherwise benchmark this call in a loop that doubles in length until the clock advances.
 HOOK int sched_getcpu(void) {
     PASS_THROUGH(sched_getcpu);
     return runtime_is_dotnet() ? fail(ENOSYS) : 0;

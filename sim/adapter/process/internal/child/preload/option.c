@@ -1,8 +1,8 @@
-// The options and statistics of a TCP socket.
+// TCP socket options and statistics.
 //
-// The kernel is never asked: it would describe the Unix socket that stands in, with the settings of this machine. The
-// answers are those of Linux with its default settings on Ethernet. Only the two timeouts have an effect. Every other
-// option is kept so that it can be read back.
+// Queries never reach the kernel, which would describe the underlying Unix socket and expose machine-specific settings.
+// Instead, the results mimic a default Linux configuration on Ethernet. Only the send and receive timeouts have any
+// effect; other options are just stored so they can be read back.
 #include "socket.h"
 
 #include <limits.h>
@@ -22,19 +22,20 @@ enum {
     OPTION_NAME_MAX = 127,
 };
 
-// The states in TCP_INFO. The header that names them cannot be combined with the one that has the whole structure.
+// TCP_INFO states. They are redefined here because netinet/tcp.h conflicts with linux/tcp.h, which is needed for the
+// full struct tcp_info.
 enum { ESTABLISHED = 1, SYN_SENT = 2, FIN_WAIT2 = 5, CLOSED = 7, CLOSE_WAIT = 8 };
 
-// The size of struct tcp_info in Linux 5.4. Later headers add fields, which must not change the answer.
+// The size of struct tcp_info in Linux 5.4. Pinning it keeps results the same with newer headers, which add fields.
 #define INFO_SIZE (offsetof(struct tcp_info, tcpi_snd_wnd) + sizeof(uint32_t))
 
-// The integer options that do more than start at 0 and read back as they were set.
+// Integer options with special behavior. All others default to 0 and read back exactly as set.
 static const struct rule {
     int level, name;
     enum {
         FLAG,      // reads back as 0 or 1
-        RANGE,     // a value outside min..max is refused, and -1 restores the initial one
-        BUFFER,    // reads back doubled, and as at least min
+        RANGE,     // rejects values outside min..max; -1 restores the initial value
+        BUFFER,    // reads back as twice the value set, but at least min
         READ_ONLY, // cannot be set
     } kind;
     int initial, min, max;
@@ -90,18 +91,18 @@ static bool has_level(const struct sock *s, int level) {
 
 static bool is_name(int name) { return name > 0 && name <= OPTION_NAME_MAX; }
 
-// kept returns an option that the program has set, or NULL.
-static struct option *kept(struct sock *s, int level, int name) {
+// find_option returns the stored option, or NULL if the program has not set it.
+static struct option *find_option(struct sock *s, int level, int name) {
     for (struct option *o = s->options; o < s->options + s->option_count; o++) {
         if (o->level == level && o->name == name) return o;
     }
     return NULL;
 }
 
-// Setting.
+// Setting options.
 
-static int keep(struct sock *s, int level, int name, const void *value, socklen_t size) {
-    struct option *o = kept(s, level, name);
+static int store_option(struct sock *s, int level, int name, const void *value, socklen_t size) {
+    struct option *o = find_option(s, level, name);
     if (!o && s->option_count == OPTIONS_MAX) return fail(ENOBUFS);
     if (!o) o = &s->options[s->option_count++];
     *o = (struct option){level, name, MIN(size, OPTION_SIZE_MAX)};
@@ -113,7 +114,7 @@ static int set_number(struct sock *s, const struct rule *r, const void *value, s
     int number;
     if (size >= sizeof number) {
         memcpy(&number, value, sizeof number);
-    } else if (r->level == IPPROTO_IP && size > 0) { // This level also takes a single byte.
+    } else if (r->level == IPPROTO_IP && size > 0) { // IP-level options also accept a single byte.
         number = *(const uint8_t *)value;
     } else {
         return fail(EINVAL);
@@ -133,7 +134,7 @@ static int set_number(struct sock *s, const struct rule *r, const void *value, s
     case READ_ONLY:
         return fail(ENOPROTOOPT);
     }
-    return keep(s, r->level, r->name, &number, sizeof number);
+    return store_option(s, r->level, r->name, &number, sizeof number);
 }
 
 static int set_timeout(struct timeval *timeout, const void *value, socklen_t size) {
@@ -158,10 +159,10 @@ HOOK int setsockopt(int fd, int level, int name, const void *value, socklen_t si
         return set_timeout(&s->write_timeout, value, size);
     }
     const struct rule *r = rule_of(level, name);
-    return r ? set_number(s, r, value, size) : keep(s, level, name, value, size);
+    return r ? set_number(s, r, value, size) : store_option(s, level, name, value, size);
 }
 
-// Getting.
+// Getting options.
 
 static int copy_out(void *to, socklen_t *capacity, const void *from, socklen_t size) {
     *capacity = MIN(*capacity, size);
@@ -183,14 +184,14 @@ static int tcp_state(const struct sock *s) {
 // segment_size returns the MSS, which the program may have lowered.
 static int segment_size(struct sock *s) {
     int wanted = 0;
-    const struct option *o = kept(s, IPPROTO_TCP, TCP_MAXSEG);
+    const struct option *o = find_option(s, IPPROTO_TCP, TCP_MAXSEG);
     if (o) memcpy(&wanted, o->value, sizeof wanted);
     if (s->state == CONNECTED) return wanted > 0 ? MIN(wanted, MSS) : MSS;
     return wanted > 0 ? wanted : MSS_UNCONNECTED;
 }
 
-// The simulated network has no segments and no acknowledgements. So a byte counts as acknowledged once the network has
-// accepted it, and the round trip is that of the dial.
+// The simulated network has no segments or acknowledgments, so a byte counts as acknowledged once the network accepts
+// it, and the dial's duration serves as the round-trip time.
 static int copy_info(void *to, socklen_t *capacity, struct sock *s) {
     struct tcp_info info = {
         .tcpi_state = tcp_state(s),
@@ -224,7 +225,7 @@ HOOK int getsockopt(int fd, int level, int name, void *value, socklen_t *size) {
     if (!is_name(name)) return fail(ENOPROTOOPT);
     if (!size || (!value && *size > 0)) return fail(EFAULT);
 
-    const struct option *o = kept(s, level, name);
+    const struct option *o = find_option(s, level, name);
     switch (OPTION(level, name)) {
     case OPTION(SOL_SOCKET, SO_ERROR):
         return copy_number(value, size, sock_take_error(s));
@@ -259,8 +260,9 @@ HOOK int getsockopt(int fd, int level, int name, void *value, socklen_t *size) {
     return copy_number(value, size, r ? r->initial : 0);
 }
 
-// The kernel is right about FIONREAD and FIONBIO. But it would count the plug as unsent, and it knows the other two
-// requests only for TCP.
+// Most requests, such as FIONREAD and FIONBIO, work correctly on the underlying Unix socket. Three always return 0
+// instead: SIOCOUTQ would count the library's padding (see socket.c) as unsent data, and SIOCOUTQNSD and SIOCATMARK
+// require a real TCP socket.
 HOOK int ioctl(int fd, unsigned long request, ...) {
     va_list list;
     va_start(list, request);

@@ -1,5 +1,5 @@
-// Waiting for descriptors, and reading them. Each hook waits in the scheduler until the real call cannot block, and
-// then makes it. The signal masks that some of them take are ignored.
+// Hooks for polling and reading descriptors. Each hook waits in the scheduler until the real call can proceed without
+// blocking, then makes the call. Signal mask arguments are ignored.
 #include "preload.h"
 
 #include <fcntl.h>
@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <sys/uio.h>
 
-// may_block reports whether a call on fd with the given MSG_ flags is a blocking one.
+// may_block reports whether a call on fd with the given MSG_ flags can block.
 bool may_block(int fd, int flags) { return !(flags & MSG_DONTWAIT) && !(fcntl(fd, F_GETFL) & O_NONBLOCK); }
 
 // wait_fd waits for events on fd as a blocking read or write does. If the deadline or a signal comes first, it returns
@@ -90,15 +90,16 @@ static bool is_file(int fd) {
     return fstat(fd, &st) == 0 && S_ISREG(st.st_mode);
 }
 
-// await_input waits until fd may be read. It fails like wait_fd, at the socket's receive timeout.
+// await_input waits until fd is readable or its receive timeout expires. It reports failure as wait_fd does.
 static bool await_input(int fd, int flags) {
     if (!self || !may_block(fd, flags)) return true;
     struct sock *s = sock_of(fd);
     if (s) return wait_fd(fd, POLLIN, sock_read_deadline(s));
 
-    // The files that a runtime reads differ between machines, and must not affect the schedule.
+    // Reading a regular file must not affect the schedule, because runtimes read different files on different machines.
     if (is_file(fd)) return true;
-    // Only another process can end this wait, as when a shell reads the output of a command. That takes real time.
+    // With no other threads, the data must come from another process, as when a shell reads a command's output. Let the
+    // read block in real time.
     if (fd != STDIN_FILENO && thread_alone()) return true;
     return wait_fd(fd, POLLIN, NEVER);
 }
@@ -155,7 +156,8 @@ HOOK ssize_t recv(int fd, void *buffer, size_t size, int flags) {
     return recvfrom(fd, buffer, size, flags, NULL, NULL);
 }
 
-// stdio reads without going through the hooks. The host writes whole lines, so waiting for the first byte is enough.
+// Reads inside stdio bypass the hooks, so wait for input beforehand. The host writes whole lines, so it is enough to
+// wait for the first byte.
 static void await_line(FILE *file) {
     if (file != stdin || !self) return;
     spin_end();
@@ -176,7 +178,7 @@ ALIAS(fgetc, getc);
 
 HOOK int getchar(void) { return getc(stdin); }
 
-// An optimizing compiler turns getline into this.
+// In optimized builds, calls to getline compile to __getdelim.
 HOOK ssize_t __getdelim(char **line, size_t *size, int delimiter, FILE *file) {
     await_line(file);
     return REAL(__getdelim)(line, size, delimiter, file);
@@ -184,7 +186,7 @@ HOOK ssize_t __getdelim(char **line, size_t *size, int delimiter, FILE *file) {
 
 HOOK ssize_t getline(char **line, size_t *size, FILE *file) { return __getdelim(line, size, '\n', file); }
 
-// Programs that were built with _FORTIFY_SOURCE call these.
+// Programs built with _FORTIFY_SOURCE call these variants.
 
 HOOK ssize_t __read_chk(int fd, void *buffer, size_t size, size_t capacity) {
     if (size > capacity) abort();

@@ -1,24 +1,25 @@
-// The preload library runs a program in virtual time by replacing functions of glibc.
+// The preload library runs a program in virtual time by overriding glibc functions.
 //
-// One thread runs at a time, until it has to wait. When every thread waits, the library tells the host (the simulator)
-// and gets the next event and the new time in return. So the program never observes real time or a real race.
+// One thread runs at a time, until it blocks. When all threads are blocked, the library notifies the host (the
+// simulator), which replies with the next event and the new time. The program therefore never observes real time or a
+// real race.
 //
-//   host.c     start-up, and messages to and from the host
+//   host.c     startup and communication with the host
 //   thread.c   the scheduler, and signals between threads
 //   sync.c     futexes, mutexes, condition variables and semaphores
 //   clock.c    clocks and sleeps
-//   timer.c    timers that send a signal
+//   timer.c    signal-based timers
 //   spin.c     busy loops
 //   console.c  writes to stdout and stderr
 //   random.c   random numbers
 //   machine.c  process IDs, CPUs and memory
 //   file.c     opening files
-//   poll.c     waiting for descriptors, and reading them
+//   poll.c     polling and reading descriptors
 //   socket.c   TCP
-//   option.c   the options and statistics of a TCP socket
-//   runtime.c  what Java, .NET, Node.js, Ruby, OpenSSL and the sanitizers need
+//   option.c   TCP socket options and statistics
+//   runtime.c  workarounds for Java, .NET, Node.js, Ruby, OpenSSL and the sanitizers
 //
-// Only the running thread touches the library's state, which therefore needs no locks.
+// The library needs no locks because only the running thread touches its state.
 #pragma once
 
 #define _GNU_SOURCE
@@ -39,13 +40,13 @@
 #error "virtual time needs a 64-bit system with glibc"
 #endif
 
-// HOOK marks a function that replaces the one of glibc. Nothing else is exported.
+// HOOK marks a function that overrides its glibc counterpart. Only hooks are exported.
 #define HOOK __attribute__((visibility("default")))
 
-// ALIAS defines a hook that is the same as another.
+// ALIAS exports an existing hook under another name.
 #define ALIAS(name, hook) HOOK __typeof__(hook) name __attribute__((alias(#hook)))
 
-// REAL(f) is glibc's own f.
+// REAL(f) is glibc's original implementation of f.
 #define REAL(f)                            \
     ({                                     \
         static __typeof__(f) *real;        \
@@ -53,11 +54,11 @@
         real;                              \
     })
 
-// PASS_THROUGH starts a hook. It leaves the call to glibc if the calling thread is not simulated.
+// PASS_THROUGH goes at the top of a hook. It forwards the call to glibc if the calling thread is not simulated.
 #define PASS_THROUGH(f, ...) \
     if (!simulated()) return REAL(f)(__VA_ARGS__)
 
-// fail returns from a system call with an error.
+// fail sets errno and returns -1, like a failed system call.
 static inline int fail(int error) {
     errno = error;
     return -1;
@@ -65,29 +66,29 @@ static inline int fail(int error) {
 
 // host.c
 
-// The kinds of messages. Keep them and the constants below equal to those of message.go.
+// Message kinds. Keep these and the constants below in sync with message.go.
 enum kind {
     // To the host.
-    HELLO = 1, // the process with the ID in value is now the simulated one
-    IDLE,      // every thread waits, at most until the time in value; the host answers with an event
-    CHOOSE,    // the host answers with a number below value
-    DIAL,      // conn connects to the host:port in data
-    SEND,      // conn offers data; the host answers with the number of bytes accepted, or -1 if conn is broken
-    CLOSE,     // conn is closed; value says how (see enum closing)
-    READ,      // the program has read bytes of conn while one of its threads is preempted
-    USED,      // the program has opened or examined the file whose path is in data
+    HELLO = 1, // a process joined the simulation; value is its ID
+    IDLE,      // all threads are blocked; value is the earliest deadline; the host answers with an event
+    CHOOSE,    // the host answers with a number in [0, value)
+    DIAL,      // connect conn to the host:port in data
+    SEND,      // send data on conn; the host answers with the number of bytes accepted, or -1 if conn is broken
+    CLOSE,     // conn was closed; value is an enum closing
+    READ,      // the program read from conn while one of its threads was preempted
+    USED,      // the program opened or examined a file; data is its path
 
-    // From the host. All but ANSWER are events, whose value is the time.
-    ANSWER,   // the thread that has asked is preempted for span
-    TICK,     // time has passed, there is a line on stdin, or the wall clock has jumped by span
-    OPENED,   // the dial of conn has succeeded
-    RECEIVED, // data has arrived on conn
-    WRITABLE, // a SEND on conn is worth trying again
-    ENDED,    // the peer has closed conn
+    // From the host. All except ANSWER are events and carry the current time in value.
+    ANSWER,   // reply to CHOOSE or SEND; span is how long to preempt the requesting thread
+    TICK,     // time passed, a line arrived on stdin, or the wall clock jumped by span
+    OPENED,   // conn's dial succeeded
+    RECEIVED, // data arrived on conn
+    WRITABLE, // a SEND on conn can be retried
+    ENDED,    // the peer closed conn
     RESET,    // conn was reset, or its dial was refused
 };
 
-// How a connection is closed. After shutdown, the program still has the socket.
+// The ways to close a connection. After a shutdown, the program still holds the socket.
 enum closing { SOCKET_CLOSED, SHUT_SENDING, SHUT_BOTH };
 
 enum { HOST_FD = 60, DATA_MAX = 1 << 15 };
@@ -134,7 +135,7 @@ void clock_init(uint64_t random);
 void clock_advance(int64_t to);
 void clock_jump(int64_t by);
 int64_t due(int64_t deadline);
-bool has_come(int64_t deadline);
+bool has_expired(int64_t deadline);
 int64_t deadline_at(const struct timespec *reading);
 int64_t deadline_in(const struct timespec *duration);
 int64_t deadline_in_timeval(const struct timeval *duration);
@@ -146,14 +147,14 @@ int64_t timer_fire(void);
 
 // spin.c
 
-// A pace says how time passes for a thread while it computes.
+// A pace tracks how much virtual time to charge a thread for computation.
 struct pace {
-    int64_t reading_cost; // of each reading of the clock; 0 unless runtime.c sets it
-    int64_t effort;       // since its last wait or pause
-    int64_t spun;         // how long it has paused in the current busy loop
+    int64_t reading_cost; // time consumed by each clock read; 0 unless set by runtime.c
+    int64_t effort;       // work done since the thread last waited or paused, in clock reads
+    int64_t spun;         // total time paused in the current busy loop
 };
 
-// The effort of reading the clock, and that of a yield or another wait of no length.
+// The effort charged for a clock read, and for a yield or other zero-length wait.
 enum { READING_EFFORT = 1, YIELD_EFFORT = 10 };
 
 void spin_step(void);
@@ -199,7 +200,7 @@ ssize_t sock_read_result(int fd, ssize_t result);
 void sock_event(enum kind kind, uint32_t conn, const char *data, size_t size);
 void sock_deliver(void);
 
-// The headers of glibc 2.31 and Linux 5.4 lack these.
+// These declarations are missing from the glibc 2.31 and Linux 5.4 headers.
 HOOK int close_range(unsigned first, unsigned last, int flags);
 #ifndef SYS_close_range
 #define SYS_close_range 436

@@ -1,4 +1,4 @@
-// Random numbers, all from the seed. Reads of /dev/urandom arrive here through poll.c and file.c.
+// Random numbers, all derived from the seed. poll.c and file.c redirect reads of /dev/urandom here.
 #include "preload.h"
 
 #include <sys/auxv.h>
@@ -7,14 +7,14 @@
 #include <sys/sysmacros.h>
 
 static uint64_t state;
-static uint8_t auxiliary[16]; // stands for the bytes that the kernel gives every process
+static uint8_t auxiliary[16]; // replaces the kernel's AT_RANDOM bytes
 
 void random_init(uint64_t seed) {
     state = seed;
     random_fill(auxiliary, sizeof auxiliary);
 }
 
-// random_next is SplitMix64.
+// random_next returns the next value from a SplitMix64 generator.
 uint64_t random_next(void) {
     uint64_t z = state += 0x9e3779b97f4a7c15;
     z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
@@ -22,7 +22,7 @@ uint64_t random_next(void) {
     return z ^ (z >> 31);
 }
 
-// random_fill fills buffer and returns its size.
+// random_fill fills buffer with random bytes and returns size.
 size_t random_fill(void *buffer, size_t size) {
     for (size_t i = 0; i < size; i++) ((uint8_t *)buffer)[i] = random_next();
     return size;
@@ -65,7 +65,7 @@ HOOK unsigned long getauxval(unsigned long type) {
     return type == AT_RANDOM && simulated() ? (unsigned long)auxiliary : REAL(getauxval)(type);
 }
 
-// This is std::random_device::_M_getval of libstdc++, which would ask the CPU.
+// Override libstdc++'s std::random_device::_M_getval, which would use the CPU's hardware generator.
 HOOK unsigned _ZNSt13random_device9_M_getvalEv(void *device) {
     unsigned n;
     if (getentropy(&n, sizeof n) < 0) die("no entropy for std::random_device");

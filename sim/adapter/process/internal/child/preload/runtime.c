@@ -1,5 +1,5 @@
-// What particular runtimes need in order to repeat a run. The settings are made here, and not by the host, so that a
-// script that starts the runtime cannot lose them. What the user has set takes precedence.
+// Workarounds that make specific language runtimes deterministic. Settings are applied here rather than by the host so
+// that a launcher script cannot drop them. The user's own settings take precedence.
 #include "preload.h"
 
 #include <dlfcn.h>
@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <sys/random.h>
 
-// The address of a WEAK function is NULL unless the program has it.
+// A WEAK function's address is NULL unless the function is linked into the program.
 #define WEAK extern __attribute__((weak, visibility("default")))
 
 WEAK void JLI_Launch(void);
@@ -18,25 +18,28 @@ WEAK const char *v8_version(void) __asm__("_ZN2v82V810GetVersionEv");
 WEAK void __tsan_init(void);
 WEAK int RAND_set_rand_method(const void *method);
 
-// runtime_is_java reports whether the program is the launcher of Java.
+// runtime_is_java reports whether the program is the Java launcher.
 bool runtime_is_java(void) { return JLI_Launch; }
 
-// runtime_lateness returns how long after its deadline a wait times out. Ruby sleeps until it is strictly past the
-// deadline, so every sleep would otherwise end in a busy loop.
+// runtime_lateness returns how far a timed wait overshoots its deadline. Ruby sleeps until the clock is strictly past
+// the deadline, so without an overshoot, every sleep would end in a busy loop.
 int64_t runtime_lateness(void) { return ruby_init ? 1 : 0; }
 
-// runtime_exit_rounds returns in how many rounds of its thread-local destructors an exiting thread can call glibc.
-// ThreadSanitizer discards its state of the thread in the last round, and would then crash in such a call as realloc.
+// runtime_exit_rounds returns the number of thread-local destructor rounds in which an exiting thread can safely call
+// glibc. ThreadSanitizer discards its per-thread state in the last round, after which calls such as realloc crash.
 int runtime_exit_rounds(void) { return PTHREAD_DESTRUCTOR_ITERATIONS - (__tsan_init ? 1 : 0); }
 
-// A compiler in the background takes turns with the program's threads. When it does depends on how often some loop has
-// run, and so on such things as the length of a path. Without the limits of a container, machine.c decides on the
-// garbage collector and the size of the heap. The counters of UsePerfData would be left behind in /tmp. The
-// timer for safepoints would restart with every collection.
+// JVM options for deterministic runs:
+//
+//   - Disable the JIT compiler. It competes with the program's threads at times that depend on loop counts, and thus on
+//     details such as path lengths.
+//   - Ignore container limits, so that machine.c determines the garbage collector and heap size.
+//   - Disable UsePerfData, which would leave files in /tmp.
+//   - Disable the safepoint timer, which would restart after every garbage collection.
 #define JAVA_OPTIONS \
     "-Xint -XX:-UseContainerSupport -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:GuaranteedSafepointInterval=0"
 
-// put_first puts options before those in an environment variable, where a later option overrides an earlier one.
+// put_first prepends our options to an environment variable, so that the user's options override them.
 static void put_first(const char *variable, const char *ours) {
     const char *theirs = getenv(variable);
     if (theirs && strstr(theirs, ours)) return; // inherited from the shell
@@ -46,44 +49,46 @@ static void put_first(const char *variable, const char *ours) {
     free(options);
 }
 
-// AddressSanitizer refuses to start if its shared library is not the first one, because another might hide its hooks.
-// This library comes first, but passes calls on to those hooks.
+// AddressSanitizer refuses to start unless its shared library is loaded first, in case another library shadows its
+// hooks. The check is safe to disable, because this library forwards calls to those hooks.
 #define ASAN_OPTIONS "verify_asan_link_order=0"
 
-// ThreadSanitizer does not see the baton. It would report a race whenever two threads in turn pass a buffer of this
-// library to a function of glibc.
+// ThreadSanitizer cannot see the scheduler's synchronization. Without this option, it would report a race whenever two
+// threads pass the same internal buffer to glibc, even though they take turns.
 #define TSAN_OPTIONS "ignore_interceptors_accesses=1"
 
-// A sanitizer reads its options before this library starts, so its variable helps only as the driver's shell passes it
-// on. These functions cover a command that sets the variable anew. The variable covers a program that has its own such
-// function, which hides ours.
+// Sanitizers read their options before this library initializes, so the options are supplied in two ways. The
+// environment variables work when they are inherited from the driver's shell, but the command may overwrite them. The
+// functions below cover that case, but the program may override them with its own definitions.
 
 HOOK const char *__asan_default_options(void) { return ASAN_OPTIONS; }
 
 HOOK const char *__tsan_default_options(void) { return TSAN_OPTIONS; }
 
 static void set_up_dotnet(void) {
-    setenv("DOTNET_EnableDiagnostics", "0", false); // The debugger's thread would block in the open of a FIFO.
-    setenv("DOTNET_TieredCompilation", "0", false); // This is a compiler in the background, as in Java.
+    setenv("DOTNET_EnableDiagnostics", "0", false); // The debugger thread would block opening a FIFO.
+    setenv("DOTNET_TieredCompilation", "0", false); // Disable background compilation, as for Java.
     setenv("DOTNET_gcConcurrent", "0", false);
-    setenv("DOTNET_GCgen0size", "4000000", false); // This is 64 MiB. The default follows the size of the CPU's cache.
+    setenv("DOTNET_GCgen0size", "4000000", false); // 64 MiB, in hex. The default depends on the CPU's cache size.
 }
 
-// V8 would compile and collect garbage in the background and on timers, whenever its heap has some size. Paths are on
-// that heap. No flag turns off the timer that follows a full collection, so the first of those is put off until 1 GiB.
-// NODE_OPTIONS does not admit these flags.
+// Disable V8's background and timer-driven compilation and garbage collection. Their timing depends on heap usage,
+// which varies with details such as path lengths. No flag disables the timer that follows a full collection, so
+// postpone the first full collection until the heap reaches 1 GiB. These flags are not allowed in NODE_OPTIONS.
 static void set_up_node(void) {
     v8_set_flags("--single-threaded --no-memory-reducer --no-incremental-marking --initial-old-space-size=1024");
-    v8_set_flags("--no-minor-gc-task"); // Such a task wakes the event loop, which then takes a turn.
+    v8_set_flags("--no-minor-gc-task"); // The task would wake the event loop and change the schedule.
     if (atoi(v8_version()) >= 14) v8_set_flags("--no-memory-pool --memory-pool-timeout=0");
 }
 
 static bool is_dotnet;
 
-// runtime_is_dotnet reports whether the program runs .NET, which is loaded late and known by the names of its threads.
+// runtime_is_dotnet reports whether the program runs on .NET. That runtime is loaded late, so it is detected by its
+// thread names.
 bool runtime_is_dotnet(void) { return is_dotnet; }
 
-// The threads that take part in a garbage collection of Java, .NET or Node.js. The kernel cuts names to 15 bytes.
+// Names of the threads involved in garbage collection in Java, .NET and Node.js. The kernel truncates names to 15
+// bytes.
 static const char *const service_threads[] = {
     "VM Thread", "Reference Handl", "Finalizer", "Common-Cleaner", "Service Thread",
     ".NET Finalizer",
@@ -94,10 +99,11 @@ static void recognize(struct thread *t, const char *name) {
     for (size_t i = 0; i < sizeof service_threads / sizeof *service_threads; i++) {
         if (strcmp(name, service_threads[i]) == 0) thread_make_service(t);
     }
-    if (strcmp(name, ".NET DebugPipe") == 0) die("the debugger of .NET is on: set DOTNET_EnableDiagnostics=0");
+    if (strcmp(name, ".NET DebugPipe") == 0) die("the .NET debugger is enabled; set DOTNET_EnableDiagnostics=0");
     if (strcmp(name, ".NET Finalizer") == 0) {
         is_dotnet = true;
-        // This thread times a loop, and lengthens it exponentially until two readings differ by over a microsecond.
+        // The finalizer thread runs a calibration loop that grows exponentially until two clock reads differ by more
+        // than a microsecond. Make each read take slightly longer than that.
         thread_pace(t)->reading_cost = 1100;
     }
 }
@@ -108,22 +114,24 @@ HOOK int pthread_setname_np(pthread_t id, const char *name) {
     return REAL(pthread_setname_np)(id, name);
 }
 
-// OpenSSL mixes addresses into its generator, and those depend on the length of the program's path. So the generator is
-// replaced. Hooks cannot do that, because Node.js has its own copy of OpenSSL, and .NET finds its functions with dlsym.
+// OpenSSL's random number generator must be replaced, because it mixes in memory addresses that depend on the length of
+// the program's path. Hooks would not work: Node.js bundles its own OpenSSL, and .NET looks up OpenSSL's functions with
+// dlsym.
 
 static int openssl_bytes(unsigned char *buffer, int size) { return size >= 0 && getrandom(buffer, size, 0) == size; }
 
 static int succeed(void) { return 1; }
 
-// This has the layout of RAND_METHOD.
+// This struct matches the layout of OpenSSL's RAND_METHOD.
 static const struct {
     void *seed, *bytes, *cleanup, *add, *pseudorand, *status;
 } openssl_method = {succeed, openssl_bytes, NULL, succeed, openssl_bytes, succeed};
 
 static int count_loads(struct dl_phdr_info *info, size_t size, void *unused) { return info->dlpi_adds; }
 
-// runtime_notice_openssl replaces the generator of an OpenSSL that has been loaded since the last call. It is called
-// before a read-write lock is taken: OpenSSL takes one before it picks a generator, and holds none before its first.
+// runtime_notice_openssl replaces OpenSSL's random number generator if OpenSSL was loaded since the last call. It runs
+// just before any read-write lock is acquired. This is early enough, because OpenSSL acquires such a lock before
+// choosing a generator, and it cannot deadlock, because OpenSSL holds no locks the first time.
 void runtime_notice_openssl(void) {
     static const char *const names[] = {"libcrypto.so.3", "libcrypto.so.1.1"};
     static bool replaced;
@@ -141,7 +149,7 @@ void runtime_notice_openssl(void) {
     }
 }
 
-// runtime_init makes the settings. It runs before main, in every simulated process.
+// runtime_init applies the runtime-specific settings. It runs before main in every simulated process.
 void runtime_init(void) {
     put_first("JAVA_TOOL_OPTIONS", JAVA_OPTIONS);
     put_first("ASAN_OPTIONS", ASAN_OPTIONS);
@@ -151,8 +159,8 @@ void runtime_init(void) {
     if (v8_set_flags && v8_version) set_up_node();
 }
 
-// The arguments and the environment lie on the stack, and so they shift the addresses of local variables. Ruby seeds
-// its generator with one. So main starts at a multiple of this size.
+// The stack is aligned to this size before main runs. Otherwise the arguments and environment, which live on the stack,
+// would shift the addresses of local variables, and Ruby seeds its random number generator from such an address.
 enum { STACK_ALIGNMENT = 1 << 18 };
 
 typedef int main_function(int argc, char **argv, char **env);

@@ -1,4 +1,4 @@
-// A simulated TCP socket, as socket.c and option.c share it.
+// Simulated TCP socket state, shared by socket.c and option.c.
 #pragma once
 
 #include "preload.h"
@@ -6,11 +6,11 @@
 #include <netinet/in.h>
 
 enum {
-    OPTIONS_MAX = 32,     // that are set on one socket
-    OPTION_SIZE_MAX = 16, // bytes of a value that are kept
+    OPTIONS_MAX = 32,     // maximum options set per socket
+    OPTION_SIZE_MAX = 16, // maximum bytes stored per option value
 };
 
-// Both families have the port in the same place, so v4.sin_port serves for either.
+// The port is at the same offset in both address families, so v4.sin_port works for either.
 union address {
     struct sockaddr any;
     struct sockaddr_in v4;
@@ -24,32 +24,32 @@ struct option {
 };
 
 struct sock {
-    ino_t inode; // of the near end, which all its descriptors share; 0 marks a free entry
+    ino_t inode; // inode of the program's end, shared by all its descriptors; 0 marks a free entry
     int far;
-    uint32_t conn; // the host's name for the connection; 0 before connect
+    uint32_t conn; // the host's ID for the connection; 0 before connect
     enum { FRESH, DIALING, CONNECTED, REFUSED } state;
     bool shut;         // the program has shut down its sending side
-    bool ended, reset; // the event of that name has come
-    int error;         // SO_ERROR, until a call has reported it
+    bool ended, reset; // an ENDED or RESET event arrived, respectively
+    int error;         // pending SO_ERROR; cleared once reported
     bool plugged;
     union address local, peer;
     struct timeval read_timeout, write_timeout;
 
-    // What has arrived but is not yet written to the far end: bytes, and then perhaps the end of the stream.
+    // Incoming data not yet written to the socket pair. If ending is set, EOF follows the data.
     char *backlog;
     size_t backlog_size;
     bool ending;
 
-    // The options that the program has set, other than the timeouts.
+    // Options set by the program, other than the timeouts.
     struct option options[OPTIONS_MAX];
     int option_count;
 
-    // These are for TCP_INFO.
+    // Statistics for TCP_INFO.
     int64_t dialed;     // when the dial began
-    int64_t round_trip; // how long it took
+    int64_t round_trip; // how long the dial took
     struct {
         uint64_t bytes;
-        int64_t at; // the time of the latest byte, or else that at which the connection opened
+        int64_t at; // time of the latest byte, or when the connection opened if there is none
     } sent, received;
 };
 

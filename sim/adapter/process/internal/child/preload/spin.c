@@ -1,43 +1,45 @@
-// Busy loops. Computing takes no virtual time, so a loop that waits for the clock, or for a thread that sleeps, would
-// never end. A thread that keeps reading the clock or making waits of no length is therefore put to sleep now and then.
-// Time passes as in any other sleep: the host knows of it, and other threads run.
+// Busy-loop handling. Computation takes no virtual time, so a loop that polls the clock or waits for a sleeping thread
+// would never finish. To prevent this, a thread that repeatedly reads the clock or makes zero-length waits is
+// periodically put to sleep. These pauses work like any other sleep: the host advances time, and other threads run.
 #include "preload.h"
 
-// Effort is counted in readings of the clock.
+// Effort is measured in clock reads.
 enum {
-    ORDINARY_EFFORT = 20000, // in one step, by all threads; work such as loading modules takes far less, and so no time
-    EFFORT_PER_PAUSE = 100,  // of a thread that spins
+    ORDINARY_EFFORT = 20000, // allowed per step, across all threads, before any pause; far more than startup needs
+    EFFORT_PER_PAUSE = 100,  // effort between a spinning thread's pauses
 };
 
-// The host may end a pause late, or even freeze the process. One such pause must not make a loop look endless.
+// The most that a single pause counts toward SPIN_MAX. The host may wake a thread late or even freeze the process, and
+// one long pause must not make a loop look infinite.
 #define COUNTED_MAX (100 * MILLISECOND)
 
 #define SPIN_LONG (20 * MILLISECOND)
 
-// A loop that has taken this long is endless. Time stops again, so that the host reports a hang.
+// A loop that spins this long is considered infinite. It is no longer paused, so the host reports a hang.
 #define SPIN_MAX (5 * SECOND)
 
 static int64_t step_effort;
 
-// spin_step starts a step.
+// spin_step resets the effort count at the start of a step.
 void spin_step(void) { step_effort = 0; }
 
-// spin_end notes that the calling thread is in no busy loop: it has really waited, or has got something done.
+// spin_end records that the calling thread is not in a busy loop, because it either blocked or made progress.
 void spin_end(void) {
     struct pace *pace = thread_pace(self);
     pace->effort = 0;
     pace->spun = 0;
 }
 
-// pause_after returns the next pause of a loop that has taken the given time. Pauses soon grow to the resolution of the
-// checks, and then so slowly that no loop ends later than the default slack allows.
+// pause_after returns the length of the next pause for a loop that has spun for the given time. Pauses grow quickly to
+// a millisecond, the checkers' resolution. After that they grow slowly enough that a loop never overshoots by more than
+// the default slack.
 static int64_t pause_after(int64_t spun) { return MAX(MIN(10 * MICROSECOND + spun / 4, MILLISECOND), spun / 64); }
 
-// spin counts effort of the calling thread, and pauses if that is due.
+// spin charges effort to the calling thread and pauses the thread if it appears to be in a busy loop.
 void spin(int effort) {
     struct pace *pace = thread_pace(self);
     step_effort += effort;
-    // A yield may cost a thread switch, so a long loop pauses at every one.
+    // Each yield may cost a thread switch, so speed up long-running loops by pausing on every yield.
     pace->effort += effort == YIELD_EFFORT && pace->spun > SPIN_LONG ? EFFORT_PER_PAUSE : effort;
     if (pace->spun == 0 && step_effort < ORDINARY_EFFORT) return;
     if (pace->effort < EFFORT_PER_PAUSE || pace->spun >= SPIN_MAX) return;

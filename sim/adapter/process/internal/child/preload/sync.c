@@ -1,7 +1,7 @@
 // Futexes, mutexes, condition variables and semaphores.
 //
-// A thread must not sleep in the kernel while it holds the baton. So locks keep their state in glibc, but are only ever
-// tried; whoever fails waits in the scheduler for the next unlock.
+// The running thread must never block in the kernel, because no other thread could then run. Locks keep their state in
+// glibc but are acquired only with trylock. If that fails, the thread waits in the scheduler for the next unlock.
 #include "preload.h"
 
 #include <limits.h>
@@ -10,7 +10,7 @@
 #include <signal.h>
 #include <stdarg.h>
 
-// futex ignores bit sets, which at worst causes the spurious wake-ups that callers must expect anyway.
+// futex ignores bitsets. At worst this causes spurious wakeups, which callers must handle anyway.
 static long futex(const uint32_t *word, int operation, uint32_t value, const struct timespec *timeout) {
     switch (operation) {
     case FUTEX_WAIT:
@@ -27,7 +27,7 @@ static long futex(const uint32_t *word, int operation, uint32_t value, const str
     }
 }
 
-// Rust and C++ reach futexes through syscall.
+// Rust and C++ call futex through syscall.
 HOOK long syscall(long number, ...) {
     long a[6];
     va_list list;
@@ -116,7 +116,7 @@ HOOK int pthread_rwlock_unlock(pthread_rwlock_t *lock) {
     return REAL(pthread_rwlock_unlock)(lock);
 }
 
-// No signal can be lost between the unlock and the wait, because no other thread runs there.
+// A wakeup cannot be lost between the unlock and the wait, because no other thread runs in between.
 static int cond_wait_until(pthread_cond_t *cond, pthread_mutex_t *mutex, int64_t deadline) {
     int error = pthread_mutex_unlock(mutex);
     if (error) return error;
@@ -156,7 +156,7 @@ HOOK int pthread_cond_broadcast(pthread_cond_t *cond) {
 static int sem_wait_until(sem_t *sem, int64_t deadline) {
     while (sem_trywait(sem) < 0) {
         if (wait_interruptibly(sem, deadline)) continue;
-        if (has_come(deadline)) return fail(ETIMEDOUT);
+        if (has_expired(deadline)) return fail(ETIMEDOUT);
         if (interrupted(deadline == NEVER)) return fail(EINTR);
     }
     return 0;

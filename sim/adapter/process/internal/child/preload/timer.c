@@ -1,22 +1,22 @@
-// Timers that send a signal. It goes to the main thread, and carries no value.
+// Signal-based timers. Their signals are always delivered to the main thread and carry no value.
 #include "preload.h"
 
 #include <signal.h>
 
 enum { TIMERS_MAX = 16 };
 
-// The first is the timer of alarm and setitimer.
+// timers[0] is reserved for alarm and setitimer.
 static struct timer {
     int signal; // 0 marks a free entry
     int64_t deadline, interval;
 } timers[TIMERS_MAX] = {{.signal = SIGALRM, .deadline = NEVER}};
 
-// timer_fire sends the signals that are due, and returns when the next one is.
+// timer_fire sends the signals for expired timers and returns the next expiration time.
 int64_t timer_fire(void) {
     int64_t next = NEVER;
     for (struct timer *t = timers; t < timers + TIMERS_MAX; t++) {
         if (!t->signal) continue;
-        if (has_come(t->deadline)) {
+        if (has_expired(t->deadline)) {
             thread_signal_main(t->signal);
             t->deadline = t->interval ? now + t->interval : NEVER;
         }
@@ -29,7 +29,8 @@ static bool is_simulated(timer_t id) { return id >= (timer_t)timers && id < (tim
 
 static struct timespec timespec_of(int64_t n) { return (struct timespec){n / SECOND, n % SECOND}; }
 
-// Other kinds of notification would need a thread that glibc starts behind the back of the scheduler.
+// Only SIGEV_SIGNAL is supported. Other notification types would need a thread that glibc starts outside the
+// scheduler's control.
 HOOK int timer_create(clockid_t clock, struct sigevent *event, timer_t *id) {
     PASS_THROUGH(timer_create, clock, event, id);
     if (event && event->sigev_notify != SIGEV_SIGNAL) return fail(ENOTSUP);

@@ -1,4 +1,4 @@
-// A program for the tests that asks about TCP sockets. It also runs on real ones, and then its argument is the port.
+// A test program that queries TCP socket options. To run it against a real socket, pass the port as its argument.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <linux/sockios.h>
@@ -89,7 +89,7 @@ static void options(void) {
     printf("TCP_INFO %d %d in %u bytes\n", state[0], state[1], size);
 }
 
-// The peer answers "hello" with "abc". It ends the connection once it has also got "!".
+// The peer replies to "hello" with "abc" and closes the connection after receiving "!".
 int main(int argc, char **argv) {
     setlinebuf(stdout);
     fd = socket(AF_INET, SOCK_STREAM, 0);

@@ -1,4 +1,4 @@
-// A program for the tests. Its argument names what it does.
+// A test program whose argument selects its behavior.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <errno.h>
@@ -23,7 +23,7 @@
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t cond = PTHREAD_COND_INITIALIZER;
 static int started;
-static sem_t *collection; // a request and its end, or NULL
+static sem_t *collection; // two semaphores, to request a collection and to signal its end; may be NULL
 
 static void report(const char *call, long result) {
     if (result >= 0) printf("%s %ld\n", call, result);
@@ -90,7 +90,7 @@ static long microseconds(void) {
     return t.tv_sec * 1000000 + t.tv_nsec / 1000;
 }
 
-// busy waits for the clock in a loop that does what the line says.
+// busy spins for a while. The input line specifies the loop body and the duration.
 static void busy(const char *line) {
     char how[20];
     long length;
@@ -132,7 +132,7 @@ static void signals(void) {
     report("read", read(ends[0], &(char){0}, 1));
 }
 
-// worker waits for the other two, and prints its name twice under the mutex.
+// worker waits for the other two workers, then prints its name twice while holding the mutex.
 static void *worker(void *name) {
     pthread_mutex_lock(&mutex);
     started++;
@@ -163,7 +163,7 @@ static void *collector(void *sems) {
     return NULL;
 }
 
-// service is threads beside a garbage collector, which the workers wait for if collect is set.
+// service is like threads but adds a garbage collector thread. If collect is set, the workers wait for it.
 static void service(int collect) {
     static sem_t sems[2];
     for (int i = 0; i < 2; i++) sem_init(&sems[i], 0, 0);
@@ -198,7 +198,7 @@ static void closes(void) {
     syscall(436, dial(SOCK_NONBLOCK), ~0U, 0); // close_range
 }
 
-// nonblocking sends on every edge, until that fails.
+// nonblocking sends on every edge-triggered event until a send fails.
 static void nonblocking(void) {
     int fd = dial(SOCK_NONBLOCK), epoll = epoll_create1(0);
     struct epoll_event event = {EPOLLOUT | EPOLLET};
@@ -219,7 +219,7 @@ static long read_with(const char *call, int fd) {
     return read(fd, buffer, sizeof buffer);
 }
 
-// ending uses a connection that has ended while it slept.
+// ending uses a connection that ended while the program was asleep.
 static void ending(const char *call) {
     int fd = dial(0);
     sleep(1);
@@ -236,7 +236,7 @@ static void *read_to_the_end(void *fd) {
 
 static void *nothing(void *unused) { return NULL; }
 
-// sanitized makes each part of the library's state pass through two threads, one of which is exiting.
+// sanitized accesses each part of the library's state from two threads, one of which is exiting.
 static void sanitized(void) {
     int fd = dial(0);
     pthread_t reader;
@@ -257,7 +257,7 @@ static void half_close(int closes_too) {
 const char *__asan_default_options(void) { return "exitcode=43"; }
 #endif
 
-// obey echoes a line, unless that asks for misbehavior.
+// obey echoes a line, unless the line is a command to misbehave.
 static void obey(const char *line) {
     if (!strcmp(line, "exit\n")) {
         fputs("last words", stderr);
