@@ -10,38 +10,38 @@ import (
 	"ticketing/sim/engine/server"
 )
 
-// This file has the faults of the self-test, with which the server breaks an assumption of client/PROTOCOL.md on
-// purpose. They are on only in scenarios of their own, so in any other run the functions here change nothing. The
+// This file implements the faults for the checker self-test, which make the server deliberately violate an assumption
+// in client/PROTOCOL.md. Only dedicated scenarios enable them; in other runs, these functions have no effect. The
 // assumptions are:
 //
 //   - a-token: tokens strictly increase and are never reused.
-//   - a-lease: every lease expires eventually, and never early.
-//   - a-final: the replies T, B and N are final, and T does not come before the wait is over.
+//   - a-lease: every lease eventually expires, but never early.
+//   - a-final: T (timed out), B (busy) and N (not found) replies are final, and T is never sent before the wait ends.
 //   - a-line: an incomplete frame is never executed.
 //
-// A run in which the invariants miss such a fault is an internal error. So each is injected only where it is sure to
-// break its assumption, whatever the client does next.
+// It is an internal error for the invariants to miss one of these faults, so each is injected only when it is certain
+// to violate its assumption, whatever the client does next.
 
-// selfTest is what the servers remember for the faults of the self-test. No scope has these faults.
+// selfTest holds the server state for the checker self-test's faults. Model checker scopes never enable these faults.
 type selfTest struct {
 	lastToken    uint64 // the token of the latest grant
-	deniedQueued bool   // an acquire has been put in a queue although it was denied (GrantAfterDenial)
+	deniedQueued bool   // a denied acquire was queued anyway (GrantAfterDenial)
 	deniedOwner  uint64 // the owner of the acquire that was denied and queued
 }
 
-// drawLostTokens returns by how much the leader sets the token counter back before a grant, as if it had restored the
-// counter from a stale backup (TokenFromBackup, which breaks a-token). With 1, the latest token is granted again. It
-// returns 0 if the fault does not strike.
+// drawLostTokens returns how far the leader rewinds the token counter before a grant, as if restoring it from a stale
+// backup (TokenFromBackup, which violates a-token). A result of 1 reissues the latest token, and 0 means the fault was
+// not injected.
 func (s *servers) drawLostTokens() uint64 {
-	if s.server.Changes < 2 { // Changes counts the elections, and the first leader has no backup to restore.
+	if s.server.Changes < 2 { // Changes counts elections. The first leader has no backup to restore.
 		return 0
 	}
 	if s.server.Token == s.p.Server.FirstToken { // No token has been granted yet.
 		return 0
 	}
 	if s.server.Token != s.selfTest.lastToken {
-		// A forged reply has moved the counter past the latest grant. Going back from there could end at a token that
-		// is still higher than all that were granted, which would break nothing.
+		// A forged reply advanced the counter past the latest grant. A rewound counter might still exceed every granted
+		// token, in which case no assumption would be violated.
 		return 0
 	}
 	if !s.strikes(fault.TokenFromBackup, nowhere) {
@@ -50,11 +50,11 @@ func (s *servers) drawLostTokens() uint64 {
 	return 1 + uint64(s.choose("assumption.backup", s.recentTokens()))
 }
 
-// recentTokens returns among how many of the latest tokens a fault may choose one to use again: as many as there have
-// been grants, but at most 8. That keeps the choice above FirstToken.
+// recentTokens returns the number of recent tokens a fault can choose from when reusing one. This is the number of
+// grants so far, capped at 8, so the chosen token is always above FirstToken.
 //
-// The number of grants is estimated from the counter, which each grant advances by 1+TokenStep. Random gaps and forged
-// replies advance it further, so the token that a fault chooses may be one that was skipped.
+// The number of grants is estimated from the counter, which advances by 1+TokenStep per grant. Random gaps and forged
+// replies also advance it, so a fault may choose a token that was never granted.
 func (s *servers) recentTokens() int {
 	perGrant := 1 + s.p.Server.TokenStep
 	advanced := s.server.Token - s.p.Server.FirstToken
@@ -62,8 +62,8 @@ func (s *servers) recentTokens() int {
 	return int(min(grants, 8))
 }
 
-// maybeLoseGrants may make node n, which is becoming the leader, free locks before their leases expire (GrantsLost,
-// which breaks a-lease).
+// maybeLoseGrants may make the incoming leader n free locks before their leases expire (GrantsLost, which violates
+// a-lease).
 func (s *servers) maybeLoseGrants(n int16) {
 	for key := range s.server.Locks {
 		if s.leaseSurelyRuns(s.server.Locks[key]) && s.strikes(fault.GrantsLost, nowhere) {
@@ -72,14 +72,14 @@ func (s *servers) maybeLoseGrants(n int16) {
 	}
 }
 
-// leaseSurelyRuns reports whether l is held with so much of its lease left that to end it now would break a-lease. The
-// last tenth of the lease does not count, because clock drift could explain an end that is only slightly early.
+// leaseHasTimeLeft reports whether l is held with enough time left that ending the lease now would violate a-lease. It
+// excludes the last tenth of the lease, because clock drift could explain a slightly early expiry.
 func (s *servers) leaseSurelyRuns(l server.Lock) bool {
 	return l.Held && s.queue.Now()-l.Began < clock.Time(l.Lease)*clock.Millisecond*9/10
 }
 
-// jumpLeaderClock advances the leader's clock to the end of a running lease, which therefore expires at once
-// (LeaseEndsEarly, which breaks a-lease). It does nothing if there is no leader or no such lease.
+// jumpLeaderClock advances the leader's clock to the end of an active lease, making it expire immediately
+// (LeaseEndsEarly, which violates a-lease). It does nothing if there is no leader or no suitable lease.
 func (s *servers) jumpLeaderClock() {
 	n := s.server.Leader
 	key := slices.IndexFunc(s.server.Locks, s.leaseSurelyRuns)
@@ -97,11 +97,11 @@ func (s *servers) jumpLeaderClock() {
 	s.armTimer()
 }
 
-// maybeQueueDenied may put an acquire that has just been denied in the queue of its lock, so that it is granted later
-// (GrantAfterDenial, which breaks a-final). It does so for one acquire at a time.
+// maybeQueueDenied may add a just-denied acquire to its lock's queue, so that it is granted later anyway
+// (GrantAfterDenial, which violates a-final). At most one such acquire is queued at a time.
 //
-// The acquire can still be lost with its connection or its leader, and then no assumption is broken. So the fault is
-// only drawn here, and noteGrant injects it when the acquire is granted.
+// The fault is not recorded until noteGrant sees the grant. If the connection or the leader fails first, the acquire
+// may be dropped without violating any assumption.
 func (s *servers) maybeQueueDenied(key int32, owner uint64, lease uint32, reply server.ReplyTo) {
 	l := &s.server.Locks[key]
 	canWait := l.Held && len(l.Queue) < s.p.Server.QueueMax
@@ -117,9 +117,8 @@ func (s *servers) maybeQueueDenied(key int32, owner uint64, lease uint32, reply 
 	s.server.Enqueue(&server.Waiter{Key: key, Owner: owner, Lease: lease, Reply: reply, Ends: clock.Never})
 }
 
-// noteGrant remembers the token of a grant. If the grant goes to the acquire that maybeQueueDenied has queued, it also
-// injects GrantAfterDenial. It must be called before the event of the grant is emitted, so that the fault precedes its
-// effect in the trace.
+// noteGrant records a grant's token, and injects GrantAfterDenial if the grant is for the acquire queued by
+// maybeQueueDenied. Call it before emitting the grant event, so that the fault precedes its effect in the trace.
 func (s *servers) noteGrant(e *server.Event) {
 	s.selfTest.lastToken = e.Token
 	if s.selfTest.deniedQueued && s.selfTest.deniedOwner == e.Owner {
@@ -128,8 +127,8 @@ func (s *servers) noteGrant(e *server.Event) {
 	}
 }
 
-// LeaseTime tells the server how long a grant really lasts. That is the lease that was asked for, unless the fault
-// LeaseNeverEnds strikes, which breaks a-lease.
+// LeaseTime returns how long a grant actually lasts: normally the requested lease, but forever under the LeaseNeverEnds
+// fault, which violates a-lease.
 func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
 	if s.strikes(fault.LeaseNeverEnds, nowhere) {
 		return clock.Never
@@ -137,11 +136,11 @@ func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
 	return lease
 }
 
-// maybeIgnoreRelease discards the oldest proposal of node n if it is the release of a grant that LeaseNeverEnds has
-// struck, and reports whether it did. If the lock were released in time, nothing would show that its lease is endless.
+// maybeIgnoreRelease discards node n's oldest proposal if it would release a grant affected by LeaseNeverEnds, and
+// reports whether it did. A timely release would hide the fact that the lease never expires.
 func (s *servers) maybeIgnoreRelease(n int16) (ignored bool) {
 	p := &s.server.Nodes[n].Proposals[0]
-	if p.Op != wire.OpRelease || p.Key == server.NoKey { // A release that names no lock is a leader check.
+	if p.Op != wire.OpRelease || p.Key == server.NoKey { // A release with NoKey is a leader check.
 		return false
 	}
 	l := &s.server.Locks[p.Key]
@@ -152,16 +151,16 @@ func (s *servers) maybeIgnoreRelease(n int16) (ignored bool) {
 	return true
 }
 
-// maybeDenyAsOldLeader is called when newLeader has been elected. It may make a deposed leader answer T to acquires
-// that reached the queue through it (DenialByOldLeader). That breaks a-final, because their waits are not over, and
-// the new leader can still grant them.
+// maybeDenyAsOldLeader may make a deposed leader reply T (timed out) to the acquires it queued before newLeader was
+// elected (DenialByOldLeader). This violates a-final, because their waits have not expired and the new leader can still
+// grant them.
 func (s *servers) maybeDenyAsOldLeader(newLeader int16) {
 	if !s.enabled(fault.DenialByOldLeader) {
 		return
 	}
 	for w := range s.server.Waiters {
 		session := &s.server.Sessions[w.Reply.Conn]
-		if !session.Open || session.Incarnation != w.Reply.Incarnation { // The connection of the acquire has ended.
+		if !session.Open || session.Incarnation != w.Reply.Incarnation { // The waiter's connection is gone.
 			continue
 		}
 		node := session.Node
@@ -175,15 +174,15 @@ func (s *servers) maybeDenyAsOldLeader(newLeader int16) {
 	}
 }
 
-// maybeGrantAsOldLeader may make the deposed leader n grant its oldest proposal, and reports whether it did
-// (GrantByOldLeader). The committed state does not record the grant, so the real leader can give the lock to another
-// while the lease runs, which breaks a-lease.
+// maybeGrantAsOldLeader may make the deposed leader n grant its oldest pending request (GrantByOldLeader), and reports
+// whether it did. The grant is never committed, so the real leader can give the lock to another owner before the lease
+// ends, violating a-lease.
 func (s *servers) maybeGrantAsOldLeader(n int16) (granted bool) {
 	p := s.server.Nodes[n].Proposals[0]
 	if p.Op != wire.OpAcquire {
 		return false
 	}
-	if p.Refuse { // The node was full when the acquire arrived, so even as the leader it would answer B.
+	if p.Refuse { // The node was full when the acquire arrived, so even a real leader would reply B (busy).
 		return false
 	}
 	if !s.strikes(fault.GrantByOldLeader, nowhere) {
@@ -198,16 +197,16 @@ func (s *servers) maybeGrantAsOldLeader(n int16) (granted bool) {
 	return true
 }
 
-// maybeExecuteUnfinished may execute the partial frame that was left when connection c ended (UnfinishedExecuted, which
-// breaks a-line). It can do so only if one more byte turns the frame into a request for a key of the workload.
+// maybeExecuteUnfinished may execute the partial frame left over when connection c ended (UnfinishedExecuted, which
+// violates a-line). The frame must be exactly one byte short of a valid request for one of the workload's keys.
 func (s *servers) maybeExecuteUnfinished(c int32, partial []byte) {
 	session := &s.server.Sessions[c]
 	if !s.enabled(fault.UnfinishedExecuted) || !s.server.Nodes[session.Node].Leads {
 		return
 	}
 
-	// On wire 0.3 the missing byte is a line feed. On wire 0.4 a request ends with its key, and the node guesses that
-	// this is the first key of the workload.
+	// On wire 0.3, the missing byte is a line feed. On wire 0.4, it is the last byte of the key, so assume the request
+	// is for the workload's first key.
 	s.scratch = append(s.scratch[:0], partial...)
 	s.scratch = append(s.scratch, s.dialect.lastByte(s.p.Keys[0]))
 	request := &s.parsed

@@ -7,36 +7,36 @@ import (
 	"ticketing/sim/engine/server"
 )
 
-// A minority of the nodes may break for good. Such a node is never elected and stays broken between bursts, so a client
-// that keeps returning to it makes no progress. (The liveness mode of TigerBeetle's simulator has the same purpose.)
-// Unless the node is down, it keeps its sockets open.
+// A minority of the nodes may fail permanently. A broken node is never elected and stays broken between fault bursts,
+// so a client that keeps returning to it makes no progress. (The liveness mode of TigerBeetle's simulator serves the
+// same purpose.) A broken node keeps its sockets open unless it is down.
 
-// A breakage is the way in which a node is broken.
+// A failureMode describes how a node is broken.
 type breakage uint8
 
 const (
 	notBroken breakage = iota
 
-	// A frozen node sends nothing on the connections that it has. The three kinds differ in how far a new one gets.
+	// A frozen node sends nothing on its existing connections. The three modes differ in how far a new connection gets.
 	frozenOnDial         // the dial is never answered
-	frozenOnAccept       // the connection opens, but no challenge comes
-	frozenAfterChallenge // the challenge comes, and nothing after it
+	frozenOnAccept       // the connection opens, but no challenge is sent
+	frozenAfterChallenge // the node sends the challenge and then goes silent
 
-	// These nodes pose as the leader: they complete the handshake and pass the leader check, but fail every request.
+	// A false leader completes the handshake and passes the leader check, but fails every other request.
 	mute       // the node does not reply
-	refusing   // the node replies with the error not_active
-	misleading // the node redirects the client to a node that need not be the leader
+	refusing   // the node replies with a not_active error
+	misleading // the node redirects the client to an arbitrary node
 	hangingUp  // the node closes the connection
 
-	down // the process has ended, so dials are refused
+	down // the process has exited, so dials are refused
 
-	// A detached node has left the cluster and says so, even to a leader check. The two kinds differ in their error.
+	// A detached node has left the cluster and rejects every request, even leader checks, with one of two errors.
 	inactive   // not_active
 	leaderless // no_leader
 )
 
-// breakages has, for each breakage, the fault under which it is reported. For a node that still answers, it also
-// has the defect with which package server carries that out.
+// failureModes maps each failure mode to the fault reported in the trace and, if the node still responds, the
+// server.Defect that implements it.
 var breakages = [...]struct {
 	fault  fault.Fault
 	defect server.Defect
@@ -53,11 +53,11 @@ var breakages = [...]struct {
 	leaderless:           {fault.DetachedNode, server.Leaderless},
 }
 
-// frozen reports whether b is one of the three kinds of frozen node.
+// frozen reports whether b is one of the three frozen modes.
 func (b breakage) frozen() bool { return breakages[b].fault == fault.SilentNode }
 
-// breakFollowers breaks as many followers as ServerParams.BrokenNodes says. It is called at the start of a run, once
-// there is a leader.
+// breakFollowers breaks ServerParams.BrokenNodes randomly chosen followers. It is called at the start of a run, after
+// the first leader is chosen.
 func (s *servers) breakFollowers() {
 	isWorkingFollower := func(n int) bool { return int16(n) != s.server.Leader && s.broken[n] == notBroken }
 	for range s.p.Server.BrokenNodes {
@@ -68,7 +68,7 @@ func (s *servers) breakFollowers() {
 	}
 }
 
-// breakLeader breaks the leader, provided that the other working nodes are a majority, which can elect a new one.
+// breakLeader permanently breaks the leader, provided the remaining nodes still have a majority to elect a new one.
 func (s *servers) breakLeader() {
 	working := 0
 	for _, b := range s.broken[:s.p.Nodes] {
@@ -87,8 +87,8 @@ func (s *servers) breakLeader() {
 	}
 }
 
-// breakNode breaks node n for good, in the way b. The node loses its proposals, and if it was the leader, an election
-// follows.
+// breakNode permanently puts node n into failure mode b. The node loses its uncommitted proposals, and if it was the
+// leader, an election follows.
 func (s *servers) breakNode(n int16, b breakage) {
 	s.injectAt(breakages[b].fault, atNode(n))
 	s.broken[n] = b
@@ -115,10 +115,10 @@ func (s *servers) breakNode(n int16, b breakage) {
 	}
 }
 
-// drawBreakage draws how the next node breaks. If another node is broken already, then half of the time the next breaks
-// in the same way, as if for a common cause. drawBreakage returns notBroken if every way is turned off.
+// drawFailureMode picks a random failure mode for the next node to break. To simulate correlated failures, it reuses an
+// already broken node's mode half the time. It returns notBroken if every mode is disabled.
 func (s *servers) drawBreakage() breakage {
-	earlier := slices.Max(s.broken[:]) // Any broken node would do as the model, and notBroken is the lowest value.
+	earlier := slices.Max(s.broken[:]) // notBroken is the lowest value, so Max finds a broken node's mode, if any.
 	if earlier != notBroken && s.choose("server.common-cause", 2) == 1 {
 		return earlier
 	}
@@ -126,8 +126,8 @@ func (s *servers) drawBreakage() breakage {
 	allowed := func(b int) bool {
 		f := breakages[b].fault
 		if s.p.FirstCall && f.Row().Poses {
-			// The first acquire must be granted in this run, but even a correct client would send it to a node that
-			// poses as the leader.
+			// This run requires the first acquire to succeed, but even a correct client would send it to a broken node
+			// that passes the leader check.
 			return false
 		}
 		return s.enabled(f)
@@ -139,8 +139,8 @@ func (s *servers) drawBreakage() breakage {
 	return breakage(b)
 }
 
-// noteBrokenNode repeats the report of a broken node when a client dials it, on connection c. Otherwise an excerpt of a
-// long run would not say why that connection fails. It is no new fault, and is not counted.
+// noteBrokenNode re-emits a broken node's fault event when a client dials it on connection c, so that an excerpt from a
+// long trace still shows why the connection failed. The event does not count as a new fault.
 func (s *servers) noteBrokenNode(c int32) {
 	at := s.atConn(c)
 	if b := s.broken[at.node]; b != notBroken {
@@ -149,9 +149,9 @@ func (s *servers) noteBrokenNode(c int32) {
 	}
 }
 
-// chooseFalseLeaders decides where the misleading nodes redirect their clients, now that node n has broken. If n is
-// misleading, it names an arbitrary node. But if another node is misleading already, that node and n name each other,
-// so two misleading nodes send a client round in a circle.
+// chooseRedirectTargets updates where misleading nodes redirect their clients after node n breaks. If n is misleading,
+// it points to a random node. If another node is already misleading, that node and n point to each other instead, so
+// two misleading nodes form a redirect loop.
 func (s *servers) chooseFalseLeaders(n int16) {
 	if s.broken[n] == misleading {
 		s.server.Nodes[n].KnownLeader = int16(s.choose("server.misled-to", s.p.Nodes))

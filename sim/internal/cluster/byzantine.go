@@ -11,26 +11,26 @@ import (
 	"ticketing/sim/engine/server"
 )
 
-// byzantine sends what no correct server sends: forged, malformed and unsolicited replies.
+// byzantine makes nodes misbehave by sending forged, malformed and unsolicited replies.
 //
-// A client cannot always tell a forged reply from a true one, and must not be blamed for believing it. So whenever a
-// node sends a well-formed reply that lies about a token or an owner, it first reports the lie; see taint.
+// A client cannot always distinguish a forged reply from a genuine one and must not be blamed for believing it. The
+// checkers are therefore notified before a node sends a well-formed reply with a false token or owner; see taint.
 type byzantine struct {
 	component `state:"own"`
 	servers   *servers `state:"own"`
 	clients   *clients `state:"own"`
 
-	// These fields describe the reply that is being tampered with.
-	conn   int32        `state:"scratch"` // the connection on which it is sent
+	// These fields describe the reply being tampered with.
+	conn   int32        `state:"scratch"` // the connection to send the reply on
 	frame  []byte       `state:"scratch"` // the honest reply, as a correct server would send it
 	honest wire.Message `state:"scratch"` // the honest reply, parsed
-	forged wire.Message `state:"scratch"` // a copy of honest, which a tampering may change and send
+	forged wire.Message `state:"scratch"` // a copy of honest for tampering functions to modify and send
 
 	field []byte `state:"scratch"` // a buffer for one forged field, such as a key or an address
-	out   []byte `state:"scratch"` // an empty buffer, to which the bytes of one write are appended; see write
+	out   []byte `state:"scratch"` // an empty, reusable buffer for building the next write; see write
 }
 
-// The indices of those entries of tamperings that are referred to elsewhere.
+// Indices of the entries in tamperings that other code refers to.
 const (
 	tamperRepeat      = 1
 	tamperToken       = 4
@@ -42,15 +42,15 @@ const (
 // A tampering is one way to tamper with a reply.
 type tampering struct {
 	fault    fault.Fault
-	send     func(*byzantine)      // writes whatever the node sends in place of the honest reply
-	applies  func(*byzantine) bool // reports whether the honest reply is suitable; nil means that every reply is
+	send     func(*byzantine)      // writes the replacement for the honest reply
+	applies  func(*byzantine) bool // reports whether this entry can be used on the reply; nil means always
 	fallback int                   // the entry to use if this one does not apply
 
-	needsNearMisses bool // the entry is drawn only in runs with ServerParams.NearMisses
+	needsNearMisses bool // use this entry only if ServerParams.NearMisses is set
 }
 
-// tamperings lists the ways to tamper with a reply of wire 0.3. A replay file records which entry was drawn by its
-// position, so the order must not change.
+// tamperings lists the ways to tamper with a wire 0.3 reply. Replay files refer to entries by position, so the order
+// must not change.
 var tamperings = [...]tampering{
 	{fault: fault.ByzantineDrop, send: func(*byzantine) {}},
 	tamperRepeat: {fault: fault.ByzantineRepeat, send: (*byzantine).repeat},
@@ -82,23 +82,23 @@ var tamperings = [...]tampering{
 	{fault: fault.ByzantineCorrupt, send: (*byzantine).corrupt, needsNearMisses: true},
 }
 
-// hasOwner reports whether the honest reply names an owner, as the replies to an acquire do.
+// hasOwner reports whether the honest reply carries an owner, as replies to acquires do.
 func (b *byzantine) hasOwner() bool { return answersAcquire(b.honest.Op) }
 
-// hasToken reports whether the honest reply names a token.
+// hasToken reports whether the honest reply carries a token.
 func (b *byzantine) hasToken() bool { return b.honest.Token != 0 }
 
-// answersRelease reports whether the honest reply is the answer to a release or a leader check.
+// answersRelease reports whether the honest reply is for a release or a leader check.
 func (b *byzantine) answersRelease() bool { return !b.hasOwner() }
 
-// canShare reports whether the honest reply is a grant, and another acquire on the connection could be given the same.
+// canShare reports whether the honest reply is a grant whose token could also be sent to another acquire on the same
+// connection.
 func (b *byzantine) canShare() bool {
 	_, _, ok := b.otherAcquire()
 	return ok && b.honest.Op == wire.OpGranted
 }
 
-// tamperWith is given the honest reply that a node is about to send on conn. It draws a way to tamper with that reply,
-// and sends the result.
+// tamperWith alters the honest reply in a randomly chosen way and sends the result on conn.
 func (b *byzantine) tamperWith(conn int32, honest []byte) {
 	b.conn = conn
 	b.frame = append(b.frame[:0], honest...)
@@ -107,9 +107,9 @@ func (b *byzantine) tamperWith(conn int32, honest []byte) {
 		if !b.p.Server.Wire04 {
 			breach("the server encodes a malformed frame")
 		}
-		// On wire 0.4, the parser checks a reply against the latest request with its ID. So it rejects even an honest
-		// grant if the client has meanwhile used the ID of the acquire again, for a release. There is then no parsed
-		// reply to tamper with.
+		// The wire 0.4 parser validates a reply against the latest request with the same ID, so it rejects even an
+		// honest grant if the client has since reused the ID for a release. With no parsed reply to tamper with, send
+		// the original.
 		b.writeHonest()
 		return
 	}
@@ -118,7 +118,7 @@ func (b *byzantine) tamperWith(conn int32, honest []byte) {
 	b.dialect.tamper(b)
 }
 
-// tamper03 draws one of the tamperings of wire 0.3 and applies it to the honest reply.
+// tamper03 applies a random entry from tamperings to a wire 0.3 reply.
 func (b *byzantine) tamper03() {
 	if b.p.Server.GrantsOnly && b.honest.Op != wire.OpGranted {
 		b.writeHonest()
@@ -127,8 +127,8 @@ func (b *byzantine) tamper03() {
 	b.apply(tamperings[:], b.chooseTampering())
 }
 
-// apply tampers with the reply as entry i of all says, or as its fallback says if that entry does not suit the reply.
-// It sends the honest reply instead if i is -1, or if the fault of the resulting entry is turned off.
+// apply tampers with the reply using all[i], or its fallback if that entry does not apply. It sends the reply unchanged
+// if i is -1 or the selected entry's fault is disabled.
 func (b *byzantine) apply(all []tampering, i int) {
 	if i < 0 {
 		b.writeHonest()
@@ -139,7 +139,7 @@ func (b *byzantine) apply(all []tampering, i int) {
 		t = &all[t.fallback]
 	}
 
-	// A seed always confirms. The draw lets the shrinker take this one tampering out of a failing run.
+	// confirm always succeeds in a seeded run, but it lets the shrinker remove this fault from a failing run.
 	if !b.enabled(t.fault) || !b.confirm(t.fault.String()) {
 		b.writeHonest()
 		return
@@ -148,7 +148,7 @@ func (b *byzantine) apply(all []tampering, i int) {
 	t.send(b)
 }
 
-// chooseTampering picks the entry of tamperings to apply to the honest reply. It returns -1 if the run allows none.
+// chooseTampering returns the index of the entry in tamperings to apply, or -1 if none is enabled.
 func (b *byzantine) chooseTampering() int {
 	p := &b.p.Server
 	if p.GrantsOnly {
@@ -159,14 +159,14 @@ func (b *byzantine) chooseTampering() int {
 	}
 
 	i := b.chooseAllowed(tamperings[:])
-	// A near miss has many forms, so it replaces the drawn entry one time in four.
+	// Near misses come in many forms, so give them extra weight by overriding the choice a quarter of the time.
 	if p.NearMisses && b.enabled(fault.ByzantineNearMiss) && b.choose("byzantine.near-misses", 4) == 3 {
 		return tamperNearMiss
 	}
 	return i
 }
 
-// chooseAllowed draws the index of an entry of all that this run allows. It returns -1 if there is none.
+// chooseAllowed returns the index of a random entry that is enabled in this run, or -1 if there is none.
 func (b *byzantine) chooseAllowed(all []tampering) int {
 	allowed := func(i int) bool {
 		if all[i].needsNearMisses && !b.p.Server.NearMisses {
@@ -177,23 +177,22 @@ func (b *byzantine) chooseAllowed(all []tampering) int {
 	return b.chooseWhere("byzantine.kind", len(all), allowed)
 }
 
-// oneOf draws one of the options, each with the same probability. The name labels the draw in replay files.
+// oneOf picks one of the options uniformly at random. The name labels the draw in replay files.
 func oneOf[T any](b *byzantine, name string, options ...T) T {
 	return options[b.choose(name, len(options))]
 }
 
-// injectHere counts f and reports it in the trace as a fault on the connection b.conn.
+// injectHere counts f and records it in the trace as a fault on b.conn.
 func (b *byzantine) injectHere(f fault.Fault) { b.injectAt(f, b.servers.atConn(b.conn)) }
 
-// forgesOwners reports whether a fault that forges replies is on and has budget left. Such a reply can name the first
-// or the latest owner that a client has written, so only then do those two belong in the state encoding.
+// forgesOwners reports whether any reply-forging fault is enabled and has budget left. Only forged replies use a
+// client's firstOwner and lastOwner, so the state encoding omits those fields otherwise.
 func (e *env) forgesOwners() bool {
 	return e.enabled(fault.Tamper) || e.enabled(fault.ByzantineAfterDigest) || e.enabled(fault.Unsolicited)
 }
 
-// taint emits ReplyForged for each of the frames. That tells the checkers that the tokens and owners in them are
-// affected by a forgery, so that they do not blame the client for believing it. taint also keeps the server from
-// granting those tokens later.
+// taint emits ReplyForged for each frame, telling the checkers that its token and owner were affected by a forgery so
+// that they do not blame the client for believing it. It also prevents the server from granting those tokens later.
 func (b *byzantine) taint(frames ...*wire.Message) {
 	for _, m := range frames {
 		b.skipToken(m.Token)
@@ -203,8 +202,8 @@ func (b *byzantine) taint(frames ...*wire.Message) {
 	}
 }
 
-// write sends out on the connection, unless its session has closed. The caller builds out by appending to b.out. write
-// empties that buffer again, and keeps its memory for the next write.
+// write sends out on b.conn, unless the session is closed. The caller builds out by appending to b.out, and write keeps
+// the buffer for reuse.
 func (b *byzantine) write(out []byte) {
 	b.out = out[:0]
 	if b.servers.server.Sessions[b.conn].Open {
@@ -218,8 +217,8 @@ func (b *byzantine) writeHonest() { b.write(append(b.out, b.frame...)) }
 // writeBeforeHonest sends out and then the honest reply, in one write. The caller builds out by appending to b.out.
 func (b *byzantine) writeBeforeHonest(out []byte) { b.write(append(out, b.frame...)) }
 
-// writeForged sends b.forged in place of the honest reply. It taints both: the client is told something false, and
-// misses what is true.
+// writeForged sends b.forged instead of the honest reply. It taints both, because the client not only receives a false
+// reply but also misses the real one.
 func (b *byzantine) writeForged() {
 	b.taint(&b.honest, &b.forged)
 	b.write(b.servers.server.Append(b.out, &b.forged))
@@ -232,8 +231,9 @@ func (b *byzantine) writeForgedBeforeHonest() {
 	b.writeBeforeHonest(b.servers.server.Append(b.out, &b.forged))
 }
 
-// repeat sends the honest reply twice. The copy says nothing false, so it needs no taint, unless it is an R. A second R
-// can be taken for the answer to a later release of the same token, and then says that this release freed the lock.
+// repeat sends the honest reply twice. A duplicate is normally still true and needs no taint. The exception is R
+// (released): the client could match the duplicate to a later release of the same token and wrongly conclude that the
+// later release freed the lock.
 func (b *byzantine) repeat() {
 	if b.honest.Op == wire.OpReleased {
 		b.taint(&b.honest)
@@ -241,15 +241,14 @@ func (b *byzantine) repeat() {
 	b.writeBeforeHonest(append(b.out, b.frame...))
 }
 
-// otherOwner sends the reply with an owner that resembles the right one. The client must not match it to the acquire
-// that the honest reply answers.
+// otherOwner sends the reply with a slightly wrong owner. The client must not match it to the original acquire.
 func (b *byzantine) otherOwner() {
 	b.forged.Owner = b.nearNumber(b.honest.Owner)
 	b.writeForged()
 }
 
-// otherKey sends the reply with another key of the workload. If it happens to draw the right key, it sends one that the
-// workload does not use.
+// otherKey sends the reply with a random workload key. If that happens to be the correct key, it substitutes a key the
+// workload never uses.
 func (b *byzantine) otherKey() {
 	b.field = append(b.field[:0], oneOf(b, "byzantine.key", b.p.Keys...)...)
 	if bytes.Equal(b.field, b.honest.Key) {
@@ -259,7 +258,7 @@ func (b *byzantine) otherKey() {
 	b.writeForged()
 }
 
-// otherToken sends the reply with a token that resembles the right one or, one time in eight, with the largest token.
+// otherToken sends the reply with a slightly wrong token or, one time in eight, the largest possible token.
 func (b *byzantine) otherToken() {
 	if b.choose("byzantine.max-token", 8) == 7 {
 		b.forged.Token = math.MaxUint64
@@ -288,8 +287,8 @@ func (b *byzantine) otherOp() {
 	b.writeForged()
 }
 
-// sharedGrant sends the grant, and then grants the same token to another acquire on the connection, even one for
-// another key.
+// sharedGrant sends the honest grant and then grants the same token to another acquire on the connection, possibly for
+// a different key.
 func (b *byzantine) sharedGrant() {
 	key, owner, _ := b.otherAcquire()
 	b.field = append(b.field[:0], key...)
@@ -299,8 +298,8 @@ func (b *byzantine) sharedGrant() {
 	b.write(wire03.Append(append(b.out, b.frame...), &b.forged))
 }
 
-// otherAcquire returns the key and owner of an acquire on the connection that is still waiting for its reply, either in
-// the queue of a lock or among the proposals of the node.
+// otherAcquire returns the key and owner of an unanswered acquire on b.conn. It searches the lock queues and then the
+// node's uncommitted proposals.
 func (b *byzantine) otherAcquire() (key string, owner uint64, ok bool) {
 	s := &b.servers.server
 	here := server.ReplyTo{Conn: b.conn, Incarnation: s.Sessions[b.conn].Incarnation}
@@ -319,8 +318,8 @@ func (b *byzantine) otherAcquire() (key string, owner uint64, ok bool) {
 	return "", 0, false
 }
 
-// grantReleasedToken precedes the reply to a release with a grant of the token that is being released. The grant
-// usually names an owner that the client has written, so that the client may take it for an orphan.
+// grantReleasedToken forges a grant of the token being released and sends it ahead of the release reply. The grant
+// usually carries one of the client's own owner IDs, so the client may mistake it for an orphan.
 func (b *byzantine) grantReleasedToken() {
 	b.forged.Op = wire.OpGranted
 	b.forged.Owner = b.issuedOwner()

@@ -7,17 +7,17 @@ import (
 	"ticketing/model/wire04"
 )
 
-// This file has the Byzantine replies of wire 0.4. When a node tampers with a reply, b.frame has the bytes that a
-// correct node would send, and b.honest is that frame parsed. b.forged starts as a copy of b.honest. The bytes to send
-// are built by appending to the empty buffer b.out.
+// This file implements Byzantine replies for wire 0.4. During tampering, b.frame holds the bytes a correct node would
+// send, b.honest is their parsed form, and b.forged starts as a copy of b.honest. Output is built by appending to the
+// empty buffer b.out.
 //
-// A forged reply that a correct client may believe has to be tainted: the checkers are told of it, so that they do not
-// blame the client. Most frames in this file need no taint, because they are invalid or answer no request. For that
-// reason a forged ID is always far from those in use. If the client were about to use it, the forgery would answer a
-// real request, and the checkers would not know.
+// Any forgery that a correct client might believe must be tainted (reported to the checkers), so that the client is not
+// blamed. Most frames in this file need no taint because they are invalid or match no request. To keep it that way,
+// forged IDs are always far from the IDs in use. A nearby ID could match a request the client is about to send, without
+// the checkers knowing.
 
-// tamperings04 lists the ways to tamper with a reply on wire 0.4. Replay files record which entry was drawn, so they
-// depend on the order.
+// tamperings04 lists the ways to tamper with a wire 0.4 reply. Replay files refer to entries by position, so the order
+// must not change.
 var tamperings04 = [...]tampering{
 	{fault: fault.ByzantineDrop, send: func(*byzantine) {}},
 	tamperRepeat: {fault: fault.ByzantineRepeat, send: (*byzantine).repeat},
@@ -38,12 +38,12 @@ var tamperings04 = [...]tampering{
 	{fault: fault.ByzantineOddFrame, send: (*byzantine).zeroFirst},
 }
 
-// tamper04 draws one of the tamperings that the run allows, and sends its result in place of the honest reply.
+// tamper04 applies a random enabled entry from tamperings04 to a wire 0.4 reply.
 func (b *byzantine) tamper04() {
 	b.apply(tamperings04[:], b.chooseAllowed(tamperings04[:]))
 }
 
-// isGrant reports whether the honest reply is a grant, the only reply of wire 0.4 that has a token.
+// isGrant reports whether the honest reply is a grant, the only wire 0.4 reply that carries a token.
 func (b *byzantine) isGrant() bool { return b.honest.Op == wire.OpGranted }
 
 // writeBeforeHonest04 sends m and then the honest reply.
@@ -51,20 +51,20 @@ func (b *byzantine) writeBeforeHonest04(m wire.Message) {
 	b.writeBeforeHonest(wire04.Append(b.out, &m))
 }
 
-// farID returns id with one high bit flipped. No request has that ID, but a client that compares or decodes only the
-// low bits takes it for id.
+// farID returns id with one high bit flipped. The result matches no request, but a client that compares or decodes only
+// the low bits will mistake it for id.
 func (b *byzantine) farID(id uint64) uint64 {
 	return id ^ 1<<oneOf(b, "byzantine.bit", 32, 24, 31, 48, 63)
 }
 
-// otherID sends the reply with an ID that no request has, so the real request gets no answer.
+// otherID sends the reply with an unused ID, leaving the real request unanswered.
 func (b *byzantine) otherID() {
 	b.forged.ID = b.farID(b.honest.ID)
 	b.write(wire04.Append(b.out, &b.forged))
 }
 
-// otherKindFirst precedes the reply with one that has the right ID but the wrong kind: an acquire gets the answer to a
-// release, and a release that to an acquire.
+// otherKindFirst precedes the reply with one that has the right ID but the wrong kind: a release reply for an acquire,
+// or vice versa.
 func (b *byzantine) otherKindFirst() {
 	ops := []wire.Op{wire.OpReleased, wire.OpNotFound}
 	if b.answersRelease() {
@@ -74,7 +74,7 @@ func (b *byzantine) otherKindFirst() {
 	b.writeBeforeHonest04(b.forged)
 }
 
-// unknownOp04 precedes the reply with a copy whose first byte has its high bit set, or is zero.
+// unknownOp04 precedes the reply with a copy whose opcode is zeroed or has its high bit set.
 func (b *byzantine) unknownOp04() {
 	bad := append(b.out, b.frame...)
 	bad[0] ^= oneOf(b, "byzantine.op", 0x80, bad[0])
@@ -90,17 +90,17 @@ func (b *byzantine) wrongLength() {
 	b.writeBeforeHonest(bad[:wire04.HeaderSize+size])
 }
 
-// oversized04 sends the reply with a length in its header that no frame can have. A client has to reject the header at
-// once, because the bytes that it announces never come.
+// oversized04 sends the reply with an impossibly large length in its header. The client must reject the header
+// immediately instead of waiting for a body that will never arrive.
 func (b *byzantine) oversized04() {
 	bad := append(b.out, b.frame...)
-	bad[1] = 0xff // This is the high byte of the length.
+	bad[1] = 0xff // high byte of the length
 	b.write(bad)
 }
 
-// errorFirst04 precedes the reply with an error frame for the same request. Its code may be unknown, or meant for
-// another kind of request. A valid error tells the client that the request was not executed, although it was, so both
-// frames are tainted.
+// errorFirst04 precedes the reply with an error frame for the same request. The error code may be unknown or meant for
+// another kind of request. Both frames are tainted, because a valid error falsely tells the client that the request was
+// not executed.
 func (b *byzantine) errorFirst04() {
 	code := oneOf(b, "byzantine.code", wire04.CodeBadKey, wire04.CodeBadLease, wire04.CodeBadToken,
 		wire04.CodeBadKeySet, wire03.CodeNoLeader, "unknown")
@@ -114,8 +114,8 @@ func (b *byzantine) noticeFirst04() {
 	b.writeBeforeHonest04(wire.Message{Op: wire.OpNotice, Slot: wire04.Slot(node, b.p.Nodes)})
 }
 
-// foreignSlot precedes the reply with a leader notice or a moved reply that gives the client no leader to turn to. Its
-// slot, the index by which wire 0.4 names a node, is out of range, names no node, or names the sender itself.
+// foreignSlot precedes the reply with a leader notice or redirect that contains an unusable leader hint. The slot (wire
+// 0.4's node index) is out of range, is NoSlot, or points back to the sender.
 func (b *byzantine) foreignSlot() {
 	own := uint8(b.servers.server.Sessions[b.conn].Node)
 	slot := oneOf(b, "byzantine.foreign-leader", uint8(b.p.Nodes), wire04.NoSlot-1, wire04.NoSlot, own)
@@ -123,12 +123,12 @@ func (b *byzantine) foreignSlot() {
 		b.writeBeforeHonest04(wire.Message{Op: wire.OpNotice, Slot: slot})
 		return
 	}
-	// Unlike a notice, a moved reply answers the request, and falsely says that it was not executed. So it is tainted.
+	// Unlike a notice, a redirect falsely claims that the request was not executed, so it must be tainted.
 	b.forged = wire.Message{Op: wire.OpMoved, ID: b.honest.ID, Slot: slot}
 	b.writeForgedBeforeHonest()
 }
 
-// zeroFirst precedes the reply with an invalid copy: a grant gets the token 0, and any other reply the ID 0.
+// zeroFirst precedes the reply with an invalid copy, made by zeroing a grant's token or any other reply's ID.
 func (b *byzantine) zeroFirst() {
 	if b.isGrant() {
 		b.forged.Token = 0
@@ -138,7 +138,7 @@ func (b *byzantine) zeroFirst() {
 	b.writeBeforeHonest04(b.forged)
 }
 
-// unsolicited04 injects f and sends a grant of the latest token, with an ID that no request has.
+// unsolicited04 injects f and sends a grant with the latest token and an unused request ID.
 func (b *byzantine) unsolicited04(f fault.Fault) {
 	b.injectHere(f)
 	b.forged = wire.Message{Op: wire.OpGranted, ID: b.farID(1), Token: max(1, b.servers.server.Token)}

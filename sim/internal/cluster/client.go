@@ -10,22 +10,22 @@ import (
 	"ticketing/sim/engine/state"
 )
 
-// clients runs the client processes. It passes each its inputs, such as a call or received bytes, and carries out the
-// effects that the process returns, such as a dial or a write, on the simulated network. It emits an event for every
-// input and effect.
+// clients runs the client processes. It feeds each process its inputs, such as calls and received bytes, and performs
+// the resulting effects, such as dials and writes, on the simulated network. It emits an event for every input and
+// effect.
 //
-// A client is named by its index c. Each start of its process, at first and after every crash, is a new incarnation.
+// Methods identify a client by its index c. Each start or restart of a client's process begins a new incarnation.
 type clients struct {
 	component `state:"own"`
 	adapter   *adapter.Adapter `state:"own"`
 	keepReads bool             `state:"own"` // see Cluster.KeepReads
 	net       *network.Net     `state:"own"`
-	servers   *servers         `state:"own"` // each dial reserves the node's end of the connection
-	workload  *workload        `state:"own"` // receives the outcomes
+	servers   *servers         `state:"own"` // used to reserve the node's end of each new connection
+	workload  *workload        `state:"own"` // receives call outcomes
 	all       []client
 	dialers   []dialer                   // indexed by network connection
 	input     adapter.Input              `state:"scratch"` // the input under construction; see newInput
-	orphans   [trace.MaxClients][]orphan `state:"own"`     // the orphaned grants that the trace has shown
+	orphans   [trace.MaxClients][]orphan `state:"own"`     // orphaned grants already reported in the trace
 	frame     wire.Message               `state:"scratch"` // for parsing
 	replies   []byte                     `state:"scratch"` // an incomplete reply and the bytes that follow it
 }
@@ -38,35 +38,36 @@ type dialer struct {
 	id          trace.ConnID `state:"derived: clientConn.id"`
 }
 
-// A process is an instance of the client under test, with the optional interfaces that it implements.
+// A process is an instance of the client under test, along with any optional interfaces it implements.
 type process struct {
 	adapter.Client
 	attributor adapter.Attributor  `state:"own"`
 	checker    adapter.SelfChecker `state:"own"`
 	logger     adapter.Logger      `state:"own"`
 	setup      *adapter.Setup      `state:"own"`
-	read       []byte              `state:"scratch"` // the buffer that is lent to the client as Input.Data
+	read       []byte              `state:"scratch"` // buffer lent to the client as Input.Data
 }
 
-// client is one client process with its clock and its connections. The other actors may read its fields, but change
-// them only through the methods of clients.
+// client is one client process with its clock and connections. Other components may read its fields but must modify
+// them only through methods on clients.
 type client struct {
 	process        process
 	clock          clock.Local
 	conns          []clientConn
 	highestReading clock.Time // the highest clock reading passed to Step in this incarnation
-	wake           clock.Time `state:"derived: process"`                // the deadline of the process after its last step
+	wake           clock.Time `state:"derived: process"`                // wakeup time requested after the last step
 	spin           spin       `state:"neutral: a busy loop is a cycle"` // see checkSpin
 	closing        bool       // Close was called
 	closed         bool       // Close has completed
 
-	// The first and the latest owner that this incarnation wrote, if hasOwners is set. Forged grants use them.
+	// The first and most recent owner IDs written since the process started, used to forge grants. They are valid only
+	// if hasOwners is set.
 	firstOwner, lastOwner uint64
 	hasOwners             bool
 }
 
-// reset prepares the clients for a new run, and draws the offset and the drift of their clocks. It reuses the processes
-// of earlier runs, and does not start them.
+// reset prepares the clients for a new run and gives each clock a random offset and drift. It reuses processes from
+// earlier runs but does not start them.
 func (cs *clients) reset() {
 	p := &cs.p
 	cs.dialers = state.Resize(cs.dialers, p.Net.Conns)
@@ -84,14 +85,14 @@ func (cs *clients) reset() {
 		}
 
 		offset := p.Uptime
-		if !p.IsScope() { // In a scope, the draw would quadruple the states per client.
+		if !p.IsScope() { // A random offset would quadruple the model checker's states for each client.
 			offset += clock.Time(cs.choose("clock.offset", 4)) * clock.Second
 		}
 		*c = client{process: c.process, conns: c.conns[:0], clock: clock.NewLocal(offset, cs.drawDrift(p.ClientPPM))}
 	}
 }
 
-// newProcess creates an instance of the client under test, and finds out which optional interfaces it implements.
+// newProcess creates an instance of the client under test and detects which optional interfaces it implements.
 func (cs *clients) newProcess() process {
 	cs.enter()
 	p := process{Client: cs.adapter.New(), setup: new(adapter.Setup)}
@@ -104,13 +105,13 @@ func (cs *clients) newProcess() process {
 	return p
 }
 
-// start configures and starts the process of client c, at the start of a run or after a crash.
+// start configures and starts client c's process, either at the beginning of a run or after a crash.
 func (cs *clients) start(c int) {
 	cl := &cs.all[c]
 	setup := cl.process.setup
 
-	// During a step, a client can call back to ask how many bytes a send takes, whether a fault strikes its transport,
-	// and when its threads switch. Creating these callbacks allocates, so later runs reuse them.
+	// The client uses these callbacks during a step to ask how many bytes a send accepts, whether a transport fault
+	// occurs, and when to preempt. Creating them allocates, so reuse them across runs.
 	if setup.Reserve == nil {
 		setup.Reserve = func(id trace.ConnID, size int) (int, trace.Time) { return cs.reserve(c, id, size) }
 		setup.Strikes = func(f fault.Fault, id trace.ConnID) bool { return cs.transportFault(c, f, id) }
@@ -143,15 +144,15 @@ func (cs *clients) start(c int) {
 	cs.armTimer(c)
 }
 
-// newInput starts an input, which the caller completes before calling step.
+// newInput resets and returns the shared input, which the caller fills in before calling step.
 func (cs *clients) newInput(kind adapter.InputKind) *adapter.Input {
 	cs.input = adapter.Input{}
 	cs.input.Kind = kind
 	return &cs.input
 }
 
-// step passes the input that newInput has started to client c, and performs the effects that the client returns. Then
-// it schedules the client's timer anew.
+// step passes the input prepared by newInput to client c, performs the resulting effects, and reschedules the client's
+// timer.
 func (cs *clients) step(c int) {
 	cl := &cs.all[c]
 	now := cs.local(c)
@@ -161,8 +162,8 @@ func (cs *clients) step(c int) {
 	cs.leave()
 	cs.collect(c, err)
 
-	// A trace shows the new orphans of the step: the grants that the client will release because no caller wants them.
-	// It puts them after the outcomes at the start of the effects and before the first I/O, which may be their release.
+	// When tracing, report any new orphans (grants the client will release because no caller wants them). Report them
+	// after the leading Return effects but before the first I/O, which might be the write that releases them.
 	orphansDue := cs.log.trace != nil
 	for i := range effects {
 		if orphansDue && effects[i].Kind != adapter.Return {
@@ -181,8 +182,8 @@ func (cs *clients) step(c int) {
 	cs.armTimer(c)
 }
 
-// collect takes the log and the findings of client c after its Start or Step returned err. It then ends the run if err
-// is not nil.
+// collect gathers client c's log lines and self-reported failures after a call to Start or Step. If the call returned a
+// non-nil err, collect then ends the run.
 func (cs *clients) collect(c int, err error) {
 	p := &cs.all[c].process
 	if p.logger != nil {
@@ -204,7 +205,7 @@ func (cs *clients) poll(c int) {
 	cs.leave()
 }
 
-// begin starts an event of client c or one of its callers.
+// begin starts an event for client c or one of its callers.
 func (cs *clients) begin(kind trace.Kind, c int) *trace.Event {
 	e := cs.env.begin(kind)
 	e.Client = int16(c)
@@ -213,11 +214,11 @@ func (cs *clients) begin(kind trace.Kind, c int) *trace.Event {
 	return e
 }
 
-// local reads the clock of client c.
+// local returns the current time on client c's clock.
 func (cs *clients) local(c int) clock.Time { return cs.all[c].clock.Local(cs.queue.Now()) }
 
-// armTimer schedules a tick for when the clock of client c reaches the time at which it wants to be woken. The tick may
-// be up to Params.TimerLag late.
+// armTimer schedules a tick for client c's requested wakeup time, as measured by its own clock. The tick may be up to
+// Params.TimerLag late.
 func (cs *clients) armTimer(c int) {
 	cl := &cs.all[c]
 	if cl.wake == clock.Never {
@@ -228,7 +229,7 @@ func (cs *clients) armTimer(c int) {
 	cs.queue.Set(cs.firstSlot[clientTimer]+c, at, at+cs.p.TimerLag)
 }
 
-// tick wakes client c because its timer has fired.
+// tick wakes client c when its timer fires.
 func (cs *clients) tick(c int) {
 	cs.checkSpin(c)
 	if cs.local(c)-cs.all[c].wake >= clock.Second {
@@ -240,7 +241,7 @@ func (cs *clients) tick(c int) {
 	cs.step(c)
 }
 
-// perform carries out one effect of a step of client c.
+// perform executes one effect returned by client c.
 func (cs *clients) perform(c int, e *adapter.Effect) {
 	switch e.Kind {
 	case adapter.Dial:
@@ -255,8 +256,8 @@ func (cs *clients) perform(c int, e *adapter.Effect) {
 			cs.all[c].closed = true
 		}
 	case adapter.Read:
-		// One thread of the client has read from its socket while another is preempted in a send. The bytes have
-		// already been delivered, so there is nothing to do but report it.
+		// One client thread read from the socket while another was preempted in a send. The bytes were already
+		// delivered, so just record the read.
 		cs.begin(trace.ReadWhilePreempted, c).Conn = e.Conn
 		cs.emit()
 	default:
@@ -264,18 +265,18 @@ func (cs *clients) perform(c int, e *adapter.Effect) {
 	}
 }
 
-// jumpClock moves the clock of client c by the given time.
+// jumpClock shifts client c's clock by the given amount.
 func (cs *clients) jumpClock(c int, by clock.Time) {
 	cs.all[c].clock.Jump(cs.queue.Now(), by)
 	cs.begin(trace.ClockJumped, c).Jump = by
 	cs.inject(fault.ClockJump)
-	cs.armTimer(c) // The deadline of the client is on its own clock, so it now comes sooner or later.
+	cs.armTimer(c) // The client's timer runs on the clock that just jumped, so reschedule it.
 }
 
-// markClosing notes that the workload has begun to close client c.
+// markClosing records that the workload has started closing client c.
 func (cs *clients) markClosing(c int) { cs.all[c].closing = true }
 
-// stop closes a client that has no Close, by ending its process.
+// stop terminates client c's process. It is used for clients that have no Close method.
 func (cs *clients) stop(c int) {
 	cs.all[c].closed = true
 	cs.begin(trace.ClientStopped, c)
@@ -283,7 +284,7 @@ func (cs *clients) stop(c int) {
 	cs.exit(c)
 }
 
-// exit ends the process of client c. It drops the client's connections and timers, without telling the client.
+// exit kills client c's process, dropping its connections and timers without notifying it.
 func (cs *clients) exit(c int) {
 	cs.net.Crash(&cs.queue, cs.src, cs.clientHost(c))
 	cl := &cs.all[c]
@@ -293,7 +294,7 @@ func (cs *clients) exit(c int) {
 	cs.queue.Clear(cs.firstSlot[refusedDial] + c)
 }
 
-// copyFrom makes cs a deep copy of src. It reuses the processes and the buffers that cs already has.
+// copyFrom makes cs a deep copy of src, reusing existing processes and buffers.
 func (cs *clients) copyFrom(src *clients) {
 	cs.dialers = append(cs.dialers[:0], src.dialers...)
 	cs.all = state.Resize(cs.all, len(src.all))
@@ -318,7 +319,7 @@ func (cs *clients) copyFrom(src *clients) {
 	}
 }
 
-// appendProcess appends the encoding of the state of client c's process.
+// appendProcess appends the encoded state of client c's process to dst.
 func (cs *clients) appendProcess(c int, dst []byte) []byte {
 	cs.enter()
 	dst = cs.all[c].process.Client.(adapter.Cloner).AppendState(cs.local(c), dst)
@@ -326,7 +327,7 @@ func (cs *clients) appendProcess(c int, dst []byte) []byte {
 	return dst
 }
 
-// encode appends the state of all clients, for the model checker.
+// encode appends every client's state for the model checker.
 func (cs *clients) encode(e *encoder) {
 	for i := range cs.dialers {
 		e.Uint(uint64(cs.dialers[i].client + 1))
@@ -336,8 +337,8 @@ func (cs *clients) encode(e *encoder) {
 		e.Dst = c.clock.AppendState(e.now, e.Dst)
 		e.Dst = cs.appendProcess(i, e.Dst)
 
-		// After its clock has jumped back, a client may keep to the highest reading until the clock has caught up. Its
-		// own encoding is then relative to that reading, and does not show how long its timers are delayed.
+		// After a backward clock jump, a client may clamp time to the highest reading it has seen. It then encodes its
+		// timers relative to that reading, which hides how far off they really are, so encode the gap as well.
 		behind := max(0, c.highestReading-cs.local(i))
 		e.Uint(uint64(behind), uint64(cs.incarnations[i]))
 		if cs.forgesOwners() {
@@ -351,6 +352,6 @@ func (cs *clients) encode(e *encoder) {
 				k.encode(e, c.conns)
 			}
 		}
-		e.Uint(0) // This ends the list of connections.
+		e.Uint(0) // Terminate the connection list.
 	}
 }

@@ -14,11 +14,11 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// connsMax bounds the connections that one client has between dial and end.
+// connsMax is the maximum number of connections per client, including those still dialing or closing.
 const connsMax = 256
 
-// A clientConn is a client's end of a connection, from the dial until the client is told that the connection has ended.
-// Functions that take one call it k, and call the index of its client c.
+// A clientConn is the client's end of a connection. It exists from the dial until the client is told that the
+// connection has ended. By convention, k is a clientConn and c is its client's index.
 type clientConn struct {
 	id      trace.ConnID // 0 marks a free entry
 	conn    network.Conn
@@ -28,49 +28,48 @@ type clientConn struct {
 	writing bool // a write is in flight
 	ending  bool `state:"scratch"` // the client is about to be told that the connection has ended
 
-	// data is the client's own buffer for the write in flight, kept to check that the client does not change it. It is
-	// nil in a clone.
+	// data aliases the client's buffer for the in-flight write, so that endWrite can check it was not modified. It is
+	// nil in a cloned cluster.
 	data []byte `state:"own"`
 
-	// A client may divide its requests into writes as it likes, and the network may accept only the start of a write.
-	// So to parse the requests, outgoing keeps the start of an incomplete one that earlier writes have sent. While a
-	// write is in flight, a copy of its bytes follows.
+	// outgoing buffers bytes for parsing, because a request can span writes and the network may accept only part of a
+	// write. It holds any partial request left by earlier writes, followed by a copy of the in-flight write.
 	outgoing       []byte
 	carried        int    // how many bytes of outgoing are from earlier writes
 	outgoingOffset uint64 // position of outgoing in the client's byte stream
-	cutRequest     []byte // the whole of a request that a short write has cut off; it has had its events
+	cutRequest     []byte // full copy of a request cut off by a short write, kept to avoid tracing it twice
 
-	// Likewise, a read may end in the middle of a reply.
-	partialReply []byte // the start of that reply
+	// A reply can span reads, so incoming bytes are buffered too.
+	partialReply []byte // bytes of the incomplete reply received so far
 	replyOffset  uint64 // position of partialReply in the node's byte stream
-	final        bool   // a frame that is fatal to the connection has been read, so nothing more is parsed
+	final        bool   // a frame fatal to the connection was read, so parsing has stopped
 
-	// The correct answer to the challenge, once that has been read.
+	// digest is the expected handshake response. It is set when the client reads the challenge.
 	digest [wire03.DigestSize]byte `state:"derived: the challenge"`
 }
 
-// isFree reports whether the entry k belongs to no connection, and so can be used for the next dial.
+// isFree reports whether k is unused and available for the next dial.
 func (k *clientConn) isFree() bool { return k.id == 0 }
 
-// clear frees the entry and keeps its buffers.
+// clear frees the entry but keeps its buffers for reuse.
 func (k *clientConn) clear() {
 	*k = clientConn{outgoing: k.outgoing[:0], cutRequest: k.cutRequest[:0], partialReply: k.partialReply[:0]}
 }
 
-// copyFrom makes k a deep copy of src, reusing the buffers of k.
+// copyFrom makes k a deep copy of src, reusing k's buffers.
 func (k *clientConn) copyFrom(src *clientConn) {
 	old := *k
 	*k = *src
 	k.outgoing = append(old.outgoing[:0], src.outgoing...)
 	k.cutRequest = append(old.cutRequest[:0], src.cutRequest...)
 	k.partialReply = append(old.partialReply[:0], src.partialReply...)
-	k.data = nil // The buffer belongs to the original client, which may reuse it once its own write has ended.
+	k.data = nil // The buffer belongs to the original client, which may reuse it once its write completes.
 }
 
-// rank returns the place of k by age among all, the connections of its client. The oldest has 1.
+// rank returns k's position among all of its client's connections, ordered by age. The oldest has rank 1.
 //
-// An encoding names a connection by its rank. The IDs grow with every dial, so with those a client that has dialed
-// again would never be in the same state as before.
+// State encodings identify connections by rank because IDs increase with every dial. If they used IDs, a client that
+// reconnected could never return to an earlier state.
 func (k *clientConn) rank(all []clientConn) (n uint64) {
 	for i := range all {
 		if !all[i].isFree() && all[i].id <= k.id {
@@ -80,11 +79,11 @@ func (k *clientConn) rank(all []clientConn) (n uint64) {
 	return n
 }
 
-// encode appends the state of k, for the model checker. The slice all has the connections of its client.
+// encode appends k's state for the model checker. all must contain every connection of k's client.
 func (k *clientConn) encode(e *encoder, all []clientConn) {
 	e.Uint(k.rank(all), uint64(k.conn))
 
-	// Of the offsets it only matters whether they are past the first frame, which is parsed as part of the handshake.
+	// The exact offsets are irrelevant. Encode only whether each stream is past its first frame, the handshake.
 	pastDigest := !k.closed && k.outgoingOffset > 0
 	pastChallenge := !k.closed && k.replyOffset > 0
 	e.Bool(k.refused, k.opened, k.closed, k.writing, k.final, pastDigest, pastChallenge)
@@ -96,7 +95,7 @@ func (k *clientConn) encode(e *encoder, all []clientConn) {
 	}
 }
 
-// connOf returns the connection of client c with the given ID, or nil.
+// connOf returns client c's connection with the given ID, or nil.
 func (cs *clients) connOf(c int, id trace.ConnID) *clientConn {
 	conns := cs.all[c].conns
 	for i := range conns {
@@ -107,7 +106,7 @@ func (cs *clients) connOf(c int, id trace.ConnID) *clientConn {
 	return nil
 }
 
-// addConn returns a new entry for the connection that client c dials with the given ID.
+// addConn allocates an entry with the given ID for a connection that client c is dialing.
 func (cs *clients) addConn(c int, id trace.ConnID) *clientConn {
 	if id == 0 || cs.connOf(c, id) != nil {
 		breach("the client dials with a connection ID that is 0 or in use")
@@ -119,7 +118,7 @@ func (cs *clients) addConn(c int, id trace.ConnID) *clientConn {
 	return k
 }
 
-// freeConn returns the first free entry of cl.conns, and adds one if all are in use. The caller must clear it.
+// freeConn returns the first free entry in cl.conns, growing the slice if necessary. The caller must clear the entry.
 func (cl *client) freeConn() *clientConn {
 	for i := range cl.conns {
 		if cl.conns[i].isFree() {
@@ -129,17 +128,17 @@ func (cl *client) freeConn() *clientConn {
 	if len(cl.conns) == connsMax {
 		breach(fmt.Sprintf("the client has more than %d connections", connsMax))
 	}
-	// Unlike append, this keeps the buffers of an entry that an earlier run has left beyond the length.
+	// Reslice instead of appending, to reuse any buffers an earlier run left in the spare capacity.
 	cl.conns = slices.Grow(cl.conns, 1)[:len(cl.conns)+1]
 	return &cl.conns[len(cl.conns)-1]
 }
 
-// dial starts the connection that client c asks for. The dial is refused if no node has its address, or if the
-// simulated network has no connection left.
+// dial starts a connection attempt for client c. The dial is refused if the address matches no node or the simulated
+// network has run out of connections.
 func (cs *clients) dial(c int, e *adapter.Effect) {
 	cs.checkSpin(c)
-	// The network names lost bytes by the index of their connection. This dial may reuse that index, and the loss would
-	// then be reported for the new connection.
+	// Report pending losses first. The network tracks them by connection index, so they would be attributed to the new
+	// connection if this dial reused an index.
 	cs.emitLostBytes()
 	v := cs.begin(trace.DialStarted, c)
 	v.Conn = e.Conn
@@ -162,8 +161,7 @@ func (cs *clients) dial(c int, e *adapter.Effect) {
 		return
 	}
 
-	// The dialer must be set before the network dials, because a fault can strike the dial and its report names the
-	// dialer.
+	// Record the dialer before dialing, because any fault injected into the dial needs it for the trace event.
 	cs.dialers[conn] = dialer{client: int16(c), incarnation: cs.incarnations[c], id: e.Conn}
 	cs.servers.server.Begin(int32(conn), node)
 	k.conn = conn
@@ -176,22 +174,22 @@ func (cs *clients) dial(c int, e *adapter.Effect) {
 	cs.servers.noteBrokenNode(int32(conn))
 }
 
-// refuse makes the dial of k fail without reaching the network. The client is told in a later step, because it cannot
-// take an input while its effects are being performed.
+// refuse fails k's dial without involving the network. The client is notified in a later step, because it cannot accept
+// input while its effects are being performed.
 func (cs *clients) refuse(c int, k *clientConn) {
 	k.refused = true
 	cs.armRefusal(c)
 }
 
-// armRefusal schedules endRefused for client c within a millisecond, unless it is already scheduled. All refused dials
-// of a client share one slot of the event queue.
+// armRefusal schedules endRefused for client c within a millisecond, unless it is already scheduled. All of a client's
+// refused dials share one event queue slot.
 func (cs *clients) armRefusal(c int) {
 	if slot := cs.firstSlot[refusedDial] + c; !cs.queue.Armed(slot) {
 		cs.arm(slot, Window{Min: min(cs.p.Net.DelayMin, clock.Millisecond), Max: clock.Millisecond})
 	}
 }
 
-// endRefused tells client c that the oldest of its refused dials has failed. If it has others, they follow in later
+// endRefused tells client c that its oldest refused dial has failed. Any other refused dials are reported in later
 // steps.
 func (cs *clients) endRefused(c int) {
 	var oldest *clientConn
@@ -212,8 +210,8 @@ func (cs *clients) endRefused(c int) {
 	cs.ended(c, oldest, true)
 }
 
-// writable returns the connection on which client c is about to write. It ends the run if the interface
-// adapter.Client does not allow a write on that connection now.
+// writable returns the connection that client c is about to write to. It ends the run if the write would violate the
+// rules of adapter.Client.
 func (cs *clients) writable(c int, id trace.ConnID) *clientConn {
 	k := cs.connOf(c, id)
 	if k == nil || !k.opened || k.closed || k.writing {
@@ -222,13 +220,13 @@ func (cs *clients) writable(c int, id trace.ConnID) *clientConn {
 	return k
 }
 
-// reserve implements [adapter.Setup.Reserve] for client c. It serves a client that must know in the middle of a step
-// how many bytes it has sent, like the caller of send(2), and returns how many of size bytes the network accepts.
+// reserve implements [adapter.Setup.Reserve] for client c. It returns how many of the size bytes the network accepts,
+// for clients that need the count synchronously, as with send(2).
 //
-// If the network accepts them all, the sending thread may be preempted before its send returns. The pause is then long
-// enough for the reply to arrive first, which tests that the client is ready for a reply as soon as it sends.
+// If every byte is accepted, the sending thread may be preempted long enough for the reply to arrive before the send
+// returns. This tests that the client is ready for a reply as soon as it sends the request.
 func (cs *clients) reserve(c int, id trace.ConnID, size int) (accepted int, pause trace.Time) {
-	cs.leave() // The client has called back, so what follows is the simulator's code.
+	cs.leave() // This is a callback from the client into simulator code.
 	accepted = cs.net.Reserve(cs.src, cs.writable(c, id).conn, size)
 	if accepted == size && cs.withStream(choice.Schedule).draws(fault.Preemption) {
 		pause = 2 * (cs.p.Net.DelayMax + cs.p.Server.Work.Max)
@@ -242,10 +240,10 @@ func (cs *clients) reserve(c int, id trace.ConnID, size int) (accepted int, paus
 	return accepted, pause
 }
 
-// transportFault implements [adapter.Setup.Strikes] for client c. It draws whether f strikes the connection with the
-// given ID, and injects f if so. The client's adapter carries the fault out.
+// transportFault implements [adapter.Setup.MaybeInject] for client c. It randomly decides whether f occurs on the given
+// connection and, if so, records the fault. The client's adapter applies its effect.
 func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) bool {
-	cs.leave() // The client has called back, so what follows is the simulator's code.
+	cs.leave() // This is a callback from the client into simulator code.
 	struck := cs.withStream(choice.Network).draws(f)
 	if struck {
 		cs.begin(trace.FaultInjected, c).Conn = id
@@ -255,8 +253,8 @@ func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) bool {
 	return struck
 }
 
-// write starts a write of client c. It emits the requests that the write completes, and hands the bytes to the network,
-// which reports in a later step how many it has accepted; see wrote.
+// write starts a write for client c. It emits an event for each request the write completes and hands the bytes to the
+// network. The network reports how many bytes it accepted in a later step; see wrote.
 func (cs *clients) write(c int, e *adapter.Effect) {
 	k := cs.writable(c, e.Conn)
 	k.writing = true
@@ -267,14 +265,14 @@ func (cs *clients) write(c int, e *adapter.Effect) {
 	v := cs.begin(trace.WriteStarted, c)
 	v.Conn = e.Conn
 	v.Size = len(e.Data)
-	v.Word = incomplete // If the write ends inside a request, the trace shows that request so far.
+	v.Word = incomplete // If the write ends mid-request, show the partial request in the trace.
 	cs.emit()
 	cs.checkFlood(c)
 	cs.net.Write(&cs.queue, cs.src, k.conn, network.Dialer, e.Data)
 }
 
-// close closes a connection of client c, or abandons its dial. The entry stays until the client is told that the
-// connection has ended.
+// close closes one of client c's connections, or aborts it if it is still dialing. The entry remains until the client
+// is told that the connection has ended.
 func (cs *clients) close(c int, e *adapter.Effect) {
 	v := cs.begin(trace.ConnClosed, c)
 	v.Conn = e.Conn
@@ -288,10 +286,10 @@ func (cs *clients) close(c int, e *adapter.Effect) {
 	}
 	k.closed = true
 	if k.refused {
-		return // The network never knew this connection, and endRefused will end it.
+		return // The dial never reached the network, and endRefused will clean it up.
 	}
 
-	// The probe counts a client that gives up waiting because a partition holds back the node's bytes.
+	// Count cases where the client times out while a partition is blocking the node's replies.
 	node := network.Host(cs.servers.server.Sessions[k.conn].Node)
 	if e.Reason == trace.ReasonDeadline && cs.net.Partitioned(node, cs.clientHost(c)) {
 		cs.probes.Hit(probeCutOff)
@@ -299,8 +297,8 @@ func (cs *clients) close(c int, e *adapter.Effect) {
 	cs.net.Close(&cs.queue, cs.src, k.conn, network.Dialer)
 }
 
-// handle passes an event of the network to client c, which has dialed the connection. Events still arrive after the
-// client has closed the connection, until it has ended.
+// handle passes a network event to client c, which dialed the connection. Events can still arrive after the client
+// closes the connection, until the network reports EventClosed.
 func (cs *clients) handle(c int, e *network.Event) {
 	k := cs.connOf(c, cs.dialers[e.Conn].id)
 	if k.closed {
@@ -319,7 +317,7 @@ func (cs *clients) handle(c int, e *network.Event) {
 	}
 }
 
-// opened tells client c that the dial of k has succeeded.
+// opened tells client c that connection k is established.
 func (cs *clients) opened(c int, k *clientConn) {
 	k.opened = true
 	cs.begin(trace.ConnOpened, c).Conn = k.id
@@ -329,7 +327,7 @@ func (cs *clients) opened(c int, k *clientConn) {
 	cs.step(c)
 }
 
-// wrote tells client c that its write on k has ended, and that the network has accepted the first n bytes.
+// wrote tells client c that its write on k has finished and the network accepted the first n bytes.
 func (cs *clients) wrote(c int, k *clientConn, n int, failed bool) {
 	cs.endWrite(c, k, n)
 	v := cs.begin(trace.WriteEnded, c)
@@ -345,8 +343,8 @@ func (cs *clients) wrote(c int, k *clientConn, n int, failed bool) {
 	cs.step(c)
 }
 
-// endWrite completes the write in flight on k, of which the network has accepted the given number of bytes. It emits
-// whether each request of the write was sent, and keeps the start of one that is still incomplete.
+// endWrite completes the in-flight write on k, given the number of bytes the network accepted. It emits FrameSent or
+// FrameUnsent for each request in the write and buffers any trailing partial request.
 func (cs *clients) endWrite(c int, k *clientConn, accepted int) {
 	if k.data != nil && !bytes.Equal(k.data, k.outgoing[k.carried:]) {
 		breach("the client changes the bytes of a write in flight")
@@ -357,24 +355,23 @@ func (cs *clients) endWrite(c int, k *clientConn, accepted int) {
 	k.data = nil
 }
 
-// keepOnly reduces k.outgoing to the bytes in [start, end) when a write has ended. They are the accepted start of a
-// request that the next write has to complete. The bytes before start are whole requests, and those from end on were
-// not accepted.
+// keepOnly trims k.outgoing to [start, end) after a write, keeping the partial request that the next write must
+// complete. Bytes before start belong to complete requests, and bytes from end onward were not accepted.
 func (k *clientConn) keepOnly(start, end int) {
 	k.outgoing = append(k.outgoing[:0], k.outgoing[start:end]...)
 	k.carried = len(k.outgoing)
 	k.outgoingOffset += uint64(start)
 }
 
-// poison is the byte with which a read buffer is overwritten once the client has had it. No frame starts with it.
+// poison is the byte used to overwrite a read buffer after the client's step. No valid frame starts with it.
 const poison = 0xdb
 
-// KeepReads says whether the bytes that a client has received stay intact after its step. By default they are
-// overwritten at once, so that a client that keeps the buffer fails.
+// KeepReads controls whether a client's read buffer stays intact after its step. By default the buffer is overwritten
+// immediately, to catch clients that retain it.
 func (c *Cluster) KeepReads(keep bool) { c.clients.keepReads = keep }
 
-// received passes bytes that have arrived on k to client c. The client gets a copy, so that it cannot reach the memory
-// of the network. It may neither change that copy nor use it after its step, and received exposes both mistakes.
+// received delivers bytes that arrived on k to client c. The client gets a copy, to protect the network's buffers. It
+// must not modify the copy or use it after the step, so received checks the copy for changes and then poisons it.
 func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte, last bool) {
 	cs.readReplies(c, k, offset, data)
 
@@ -399,8 +396,8 @@ func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte, la
 	}
 }
 
-// ended tells the client that a connection is gone, and whether it was refused or reset. A write still in flight counts
-// as fully accepted.
+// ended tells client c that connection k is gone. failed is true if the connection was refused or reset. A write still
+// in flight counts as fully accepted.
 func (cs *clients) ended(c int, k *clientConn, failed bool) {
 	k.ending = true
 	if k.writing {

@@ -8,19 +8,19 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// loggedMax is how many of the latest lines of each client's log a cluster keeps.
+// loggedMax is the number of recent log lines kept per client.
 const loggedMax = 1000
 
-// clientLogs has the latest lines that each client has logged, for the report of a failure. It stays empty unless the
-// clients implement [adapter.Logger].
+// clientLogs holds each client's most recent log lines for use in failure reports. It stays empty unless the clients
+// implement [adapter.Logger].
 type clientLogs struct {
 	lines   [trace.MaxClients][]trace.LogLine
 	frozen  bool    // see Cluster.FreezeClientLogs
-	ranLast []int16 // one element, the client that ran last, or none before any has run
+	ranLast []int16 // the client that ran last, as a one-element slice; empty until a client runs
 }
 
-// collectLog takes the lines that client c has just logged, keeps the latest, and traces them. It asks the client for
-// them even if nobody will read them, so that the client runs in the same way with and without tracing.
+// collectLog stores and traces client c's new log lines. It drains the log even if nobody will read it, so that the
+// client behaves the same with and without tracing.
 func (cs *clients) collectLog(c int, logger adapter.Logger) {
 	cs.enter()
 	texts := logger.TakeLog()
@@ -41,15 +41,15 @@ func (cs *clients) collectLog(c int, logger adapter.Logger) {
 	}
 }
 
-// HasClientLogs reports whether the clients implement [adapter.Logger], and one of them has run.
+// HasClientLogs reports whether the clients implement [adapter.Logger] and at least one of them has run.
 func (c *Cluster) HasClientLogs() bool { return len(c.env.clientLogs.ranLast) > 0 }
 
-// FreezeClientLogs stops adding lines to those that [Cluster.ClientLog] can return, so that the rest of the run cannot
-// displace the lines so far. Later lines are still traced.
+// FreezeClientLogs stops storing log lines for [Cluster.ClientLog], so that later output cannot evict the lines stored
+// so far. Later lines still appear in the trace.
 func (c *Cluster) FreezeClientLogs() { c.env.clientLogs.frozen = true }
 
-// ClientLog returns the last n lines that the given clients have logged up to and including a step, oldest first. It
-// knows only the latest 1,000 lines of each client.
+// ClientLog returns the last n lines logged by the given clients up to and including step, oldest first. Only each
+// client's most recent 1,000 lines are available.
 func (c *Cluster) ClientLog(clients []int16, step int64, n int) []trace.LogLine {
 	var lines []trace.LogLine
 	for _, client := range clients {

@@ -34,13 +34,13 @@ type Cluster struct {
 	byzantine byzantine
 }
 
-// New returns a cluster that runs the clients of a.
+// New returns a cluster that runs clients created by the given adapter.
 func New(a *adapter.Adapter) *Cluster {
 	c := &Cluster{}
 	e := &c.env
 
-	// Each part draws from the stream of random numbers for its subject. The nemesis and the forged replies share that
-	// of the server. The clients share that of the clocks, whose offset and drift they draw.
+	// Components draw from separate random streams, with two exceptions. The nemesis and the Byzantine replies share
+	// the server's stream, and the clients use the clock stream because they draw clock offsets and drift.
 	c.servers = servers{
 		component: e.withStream(choice.Server),
 		net:       &c.net,
@@ -81,7 +81,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	e := &c.env
 	e.p = *p
 	e.src = src
-	e.healthy = !p.IsScope() // A scope is one burst from start to end. In other runs the nemesis begins the bursts.
+	e.healthy = !p.IsScope() // A scope is one long fault burst. In other runs, the nemesis starts the bursts.
 	e.opsLeft = p.Ops
 	e.budgets = p.Budgets
 	e.quiescentBy = p.QuiescentIn
@@ -96,7 +96,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	e.p.Net.Hosts = p.Nodes + p.Clients
 	e.layOutSlots()
 	c.net.Reset(e.p.Net, e.firstSlot[networkSlot])
-	// The network's slots come last in the queue, and it knows their number only after its Reset.
+	// The network's slots come last in the queue, and their count is known only after c.net.Reset.
 	slotCount := e.firstSlot[networkSlot] + e.uses[networkSlot].count()
 	e.queue.Reset(slotCount, p.Instants)
 
@@ -107,7 +107,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	c.clients.reset()
 	c.workload.reset()
 
-	// All parts have been reset, so a run that ends here shows nothing of the previous one.
+	// Validate only after resetting every component, so that an early return leaves no state from the previous run.
 	if p.Traits.Wire == trace.Wire04 {
 		if err := wire04.CheckCluster(p.Nodes, e.names.Secret); err != nil {
 			e.ending.err = err
@@ -138,8 +138,9 @@ func (p *Params) check() {
 	}
 }
 
-// Step executes the next scheduled action. If there is none, it emits RunEnded and returns false. It also returns
-// false once a client cannot go on; Failures or Err then says why. Other failures do not end the run.
+// Step executes the next scheduled action. If nothing is scheduled, it emits RunEnded and returns false. It also
+// returns false once a client cannot continue, in which case Failures or Err gives the reason. Other failures do not
+// end the run.
 func (c *Cluster) Step() bool {
 	defer c.recoverClient()
 	if c.env.ending.halted() {
@@ -148,8 +149,8 @@ func (c *Cluster) Step() bool {
 	return c.step()
 }
 
-// step takes the next slot from the event queue, which advances the time, and runs the action of that slot. If the
-// action belongs to a paused process, the step only puts it off. step returns false if nothing is scheduled.
+// step advances virtual time to the next slot in the event queue and runs the slot's action, or postpones the action if
+// its process is paused. It returns false if nothing is scheduled.
 func (c *Cluster) step() bool {
 	e := &c.env
 	id, ok := e.queue.Take(e.src)
@@ -171,11 +172,10 @@ func (c *Cluster) step() bool {
 	return true
 }
 
-// beginStep starts the step with the given number, which is the one that reports and traces show. Step 0 sets the run
-// up.
+// beginStep marks the start of a step. The step number matches the one shown in reports and traces; step 0 is setup.
 //
-// The manual tells users to stop a debugger here, with "break cluster.beginStep if step == 5". So the names of the
-// function and its parameter must stay, and it must exist in an optimized build too.
+// Do not rename or inline this function or rename its step parameter: the manual tells users to set a breakpoint here
+// with "break cluster.beginStep if step == 5".
 //
 //go:noinline
 func beginStep(e *env, step int64) {
@@ -185,8 +185,7 @@ func beginStep(e *env, step int64) {
 	}
 }
 
-// deliver passes a network event to the end of the connection at which it occurs: the node, which has accepted the
-// connection, or the client, which has dialed it.
+// deliver routes a network event to the node or the client, depending on which end of the connection it occurred at.
 func (c *Cluster) deliver(event *network.Event) {
 	switch {
 	case event.Kind == network.EventNone:
@@ -202,16 +201,17 @@ func (c *Cluster) Listen(l Listener) {
 	c.env.log.listeners = append(c.env.log.listeners, l)
 }
 
-// SetTrace sets a function that receives every event, after the invariant checker and listeners. Nil turns tracing off.
+// SetTrace sets a function that receives every event after the invariant checker and the listeners. Passing nil
+// disables tracing.
 func (c *Cluster) SetTrace(trace func(*trace.Event)) {
 	c.env.log.trace = trace
 }
 
-// SetOnStep sets a function that is called at the start of every step. Nil turns that off. Reset and CopyFrom keep the
-// setting.
+// SetOnStep sets a callback that runs at the start of every step. Passing nil removes it. Reset and CopyFrom preserve
+// the callback.
 func (c *Cluster) SetOnStep(onStep func(step int64, at clock.Time)) { c.env.onStep = onStep }
 
-// SetSource replaces the source of all further draws.
+// SetSource sets the source for all subsequent random draws.
 func (c *Cluster) SetSource(src choice.Source) { c.env.src = src }
 
 // Now returns the virtual time.
@@ -220,25 +220,25 @@ func (c *Cluster) Now() clock.Time { return c.env.queue.Now() }
 // Steps returns the number of steps since Reset.
 func (c *Cluster) Steps() int64 { return c.env.log.step }
 
-// Hash returns the hash of the events since Reset. Equal runs have equal hashes on every platform.
+// Hash returns a hash of the events since Reset. The same run produces the same hash on every platform.
 func (c *Cluster) Hash() uint64 { return c.env.log.hash }
 
-// SetProbes makes the cluster, its network and its clients count their coverage probes in counts. Nil turns
-// counting off. Reset and CopyFrom keep the setting.
+// SetProbes makes the cluster, its network and its clients record coverage probe hits in counts. Passing nil disables
+// counting. Reset and CopyFrom preserve the setting.
 func (c *Cluster) SetProbes(counts *probe.Counts) {
 	c.net.SetProbes(counts)
 	c.env.probes = counts
-	all := c.clients.all[:cap(c.clients.all)] // A later Reset reuses the processes beyond the length.
+	all := c.clients.all[:cap(c.clients.all)] // Include the spare processes, which a later Reset may reuse.
 	for i := range all {
 		counts.Attach(all[i].process.Client)
 	}
 }
 
-// Client returns the instance of the client under test that runs as client i, for 0 <= i < Params.Clients.
+// Client returns the i'th instance of the client under test, for 0 <= i < Params.Clients.
 func (c *Cluster) Client(i int) adapter.Client { return c.clients.all[i].process.Client }
 
-// Deadlines returns the latest result of each client's Deadline method: the reading of its own clock at which it wants
-// to be woken. These are not the deadlines of calls.
+// Deadlines returns each client's next wakeup time on its own clock, as last reported by its Deadline method. These are
+// timer deadlines, not call deadlines.
 func (c *Cluster) Deadlines() (all [trace.MaxClients]clock.Time) {
 	for i := range c.clients.all {
 		all[i] = c.clients.all[i].wake
@@ -246,7 +246,7 @@ func (c *Cluster) Deadlines() (all [trace.MaxClients]clock.Time) {
 	return all
 }
 
-// Close releases the resources of the clients. A later Reset creates new ones.
+// Close releases the clients' resources. A later Reset creates new clients.
 func (c *Cluster) Close() error {
 	var errs []error
 	for _, cl := range c.clients.all[:cap(c.clients.all)] { // An earlier run may have had more clients.
@@ -260,16 +260,16 @@ func (c *Cluster) Close() error {
 	return errors.Join(errs...)
 }
 
-// Params returns the parameters of the run, as completed by Reset. The caller must not modify them.
+// Params returns the run's parameters, including the fields that Reset filled in. The caller must not modify them.
 func (c *Cluster) Params() *Params { return &c.env.p }
 
-// Overdue reports whether the time by which the cluster had to be quiescent has come; see Params.QuiescentIn.
+// Overdue reports whether the cluster has reached its deadline for becoming quiescent; see Params.QuiescentIn.
 func (c *Cluster) Overdue() bool { return c.Now() >= c.env.quiescentBy }
 
-// PendingWork describes, for people, what keeps the cluster from being quiescent.
+// PendingWork returns a human-readable description of the work that keeps the cluster from becoming quiescent.
 func (c *Cluster) PendingWork() []string {
 	p := &c.env.p
-	lines := []string{fmt.Sprintf("the last fault and the last acquire were by %s s, and at %s s there is still work",
+	lines := []string{fmt.Sprintf("no faults or new acquires since %s s, but work is still pending at %s s",
 		trace.Seconds(c.env.quiescentBy-p.QuiescentIn), trace.Seconds(c.Now()))}
 	for i := range c.clients.all {
 		client := &c.clients.all[i]

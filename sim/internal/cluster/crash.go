@@ -6,14 +6,14 @@ import (
 	"ticketing/network"
 )
 
-// A crash records the node that has crashed and is waiting for its restart. There is at most one at a time, and the
-// zero value means none. Clients need no such record, because they restart at once.
+// A crash records a crashed node that is waiting to restart. There is at most one at a time, and the zero value means
+// none. Crashed clients restart immediately, so they need no such record.
 type crash struct {
 	active bool
 	node   int16
 }
 
-// encode appends the state of c for the model checker.
+// encode appends the crash state for the model checker.
 func (c *crash) encode(e *encoder) {
 	e.Bool(c.active)
 	if c.active {
@@ -21,14 +21,14 @@ func (c *crash) encode(e *encoder) {
 	}
 }
 
-// crashNode draws a node, ends its process and schedules its restart. It does nothing while another crashed node is
-// waiting for its restart.
+// crashNode kills a random node and schedules its restart. It does nothing if another crashed node is still waiting to
+// restart.
 func (n *nemesis) crashNode() {
 	if n.crash.active {
 		return
 	}
 	node := n.anyNode()
-	if !n.servers.server.Nodes[node].Up { // The node is down for good, and must not get a restart.
+	if !n.servers.server.Nodes[node].Up { // The node is permanently down and must not be restarted.
 		return
 	}
 	n.crash = crash{active: true, node: node}
@@ -42,7 +42,7 @@ func (n *nemesis) crashNode() {
 	n.arm(n.firstSlot[nodeRestart], n.p.Nemesis.Restart)
 }
 
-// restartNode brings the crashed node back, if there is one, as a follower that knows no leader.
+// restartNode restarts the crashed node, if any, as a follower with no known leader.
 func (n *nemesis) restartNode() {
 	if !n.crash.active {
 		return
@@ -57,8 +57,8 @@ func (n *nemesis) restartNode() {
 	n.net.SetListening(network.Host(node), true)
 }
 
-// crashClient draws a client, ends its process and starts a new incarnation at once. Its open calls are lost, and its
-// callers continue. It does nothing if the client is being closed, or has had as many incarnations as a trace allows.
+// crashClient kills a random client's process and restarts it immediately. Pending calls are lost, but the callers
+// carry on. It does nothing if the client is closing or has reached the trace's limit on restarts.
 func (n *nemesis) crashClient() {
 	c := n.anyClient()
 	if n.clients.all[c].closing || n.incarnations[c]+1 >= trace.MaxIncarnations {

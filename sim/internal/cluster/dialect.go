@@ -7,27 +7,27 @@ import (
 	"ticketing/model/wire03"
 )
 
-// A dialect has the parts of the cluster that differ between the two wire formats, 0.3 and 0.4.
+// A dialect defines the behavior that differs between wire formats 0.3 and 0.4.
 type dialect struct {
-	// parseRequest parses the first frame of data into m, and returns its length. It returns 0 and no error if the
-	// frame is incomplete, and 0 and an error if it is invalid. The offset of data in the client's byte stream says
-	// what to expect: the first frame is the digest of the handshake, and all others are requests.
+	// parseRequest parses the first frame in data into m and returns its length. It returns 0 and nil for an incomplete
+	// frame, or 0 and an error for an invalid one. offset is data's position in the client's byte stream: the frame at
+	// offset 0 is the handshake digest, and all later frames are requests.
 	parseRequest func(offset uint64, data []byte, m *wire.Message) (int, error)
 
-	// parseReply is like parseRequest for the bytes from a node, which start with the challenge. On both wires, the
-	// message names keys, owners and addresses as a reply of wire 0.3 does.
+	// parseReply is like parseRequest but parses a node's byte stream, which starts with the challenge. For both
+	// formats, it fills in m's key, owner and address as they would appear on wire 0.3.
 	parseReply func(e *env, at framePosition, data []byte, m *wire.Message) (int, error)
 
-	// digest returns the correct answer to a challenge. That of wire 0.4 is shorter, and is padded with zeros.
+	// digest returns the correct response to a challenge. The shorter wire 0.4 digest is padded with zeros.
 	digest func(secret string, challenge *wire.Message) [wire03.DigestSize]byte
 
-	// lastByte returns the byte that ends a request for key. The fault UnfinishedExecuted appends it to a request that
-	// was cut off, so that the server can parse and execute what the client never finished.
+	// lastByte returns the final byte of a request for key. The UnfinishedExecuted fault appends it to a truncated
+	// request, so that the server can execute a request the client never finished sending.
 	lastByte func(key string) byte
 
-	badChallenges [][]byte                      // invalid first frames, for the fault BadChallenge
+	badChallenges [][]byte                      // invalid first frames, for the BadChallenge fault
 	tamper        func(*byzantine)              // sends something other than the honest reply
-	unsolicited   func(*byzantine, fault.Fault) // injects the fault, and sends a reply that nobody requested
+	unsolicited   func(*byzantine, fault.Fault) // injects the fault and sends an unsolicited reply
 }
 
 var dialects = [...]*dialect{trace.Wire03: &dialect03, trace.Wire04: &dialect04}

@@ -1,114 +1,120 @@
-// Package cluster is the event loop of the simulator. It runs any adapter.Client against a simulated server and
-// network, and emits a trace. It feeds the trace to the invariant checker and to its listeners, such as the one of
-// package recorder, which builds the history.
+// Package cluster runs any adapter.Client against a simulated server and network. Create a [Cluster] with [New], call
+// Reset to start a run, and call Step until it returns false.
+//
+// The cluster is the simulator's event loop. It emits a trace of events to the invariant checker and to any listeners,
+// such as the recorder that builds the history.
 //
 // A [Cluster] consists of:
 //
-//   - the workload: callers that acquire, hold and release locks, and sometimes cancel;
-//   - the clients: each is a process with a clock of its own;
-//   - the network (package network), which delays, splits and loses bytes;
-//   - the nodes of the lock server (package server), with leader election and optional Byzantine replies;
+//   - the workload, whose callers acquire, hold and release locks, and sometimes cancel calls;
+//   - the clients, each a process with its own clock;
+//   - the network (package network), which delays, splits and drops bytes;
+//   - the lock server's nodes (package server), with leader election and optional Byzantine replies;
 //   - the nemesis, which pauses and crashes processes, resets and partitions connections, and makes clocks jump.
 //
-// .github/CONTRIBUTING.md has the glossary. The last section says how this package names its own parts.
+// See .github/CONTRIBUTING.md for the project glossary, and Terminology below for terms specific to this package.
 //
 // # What varies
 //
-// Package scenario draws the [Params] of each run. The faults come in bursts, and a healthy period between two lasts
-// until some locks have been granted. After the last acquire and burst, the cluster must become quiescent. In three of
-// four runs with faults, every client must first go through a recovery phase. In one run of four, the clients are
-// closed only after a long time without calls. Clients that are slow to simulate, such as real processes, get smaller
-// and shorter runs than those described here.
+// Package scenario draws each run's [Params] at random. Faults occur in bursts, separated by healthy periods that last
+// until a certain number of locks have been granted. After the last acquire and the last burst, the cluster must become
+// quiescent. In three out of four runs with faults, every client must first complete a recovery phase. In one run in
+// four, the clients sit idle for a long time before they are closed. Clients that are slow to simulate, such as real
+// processes, get smaller and shorter runs than described here.
 //
 //   - Sizes and limits are log-uniform. Most runs have 16 to 64 operations, 1 to 3 clients, and up to 8 callers and
-//     keys, so that they take less than a millisecond and counterexamples are short. One in 22 has up to 16,384
-//     operations, 256 callers per client and 256 keys. Occasionally up to 1,536 callers start at once, and
-//     faults strike the write that carries all their requests.
-//   - Options: this module's client has its default options in three runs of ten, whose faults last long enough to
-//     reach the default timeouts. In the others it has small tables and short timeouts.
-//   - Order: the leader may commit requests in any order, and a node may hold back a reply while later ones pass.
-//   - Times: most delays are milliseconds. In some runs waits and leases last up to 65,535 s, back-offs an hour, and
-//     partitions days. Some servers reject a client throughout a burst, so that its back-off reaches the cap. Some
-//     callers ask for a wait of hours, with a deadline in seconds.
-//   - Overlaps: an old connection can open, deliver or end seconds late, while its successors are in use. Some runs
-//     use only a few distinct delays, so that many events coincide.
-//   - Counters: in some runs clocks, owners, dial counters, tokens and operation IDs start near a boundary of 31, 32,
-//     53, 63 or 64 bits.
-//   - Names: most are short, some have the maximum length. In some runs keys and addresses differ
-//     in a single byte, and each node has many addresses.
-//   - The wire: owners, tokens and times contain line feeds, reads end anywhere, and nodes send keep-alives. A
+//     keys, so they take less than a millisecond and produce short counterexamples. One run in 22 has up to 16,384
+//     operations, 256 callers per client and 256 keys. Occasionally up to 1,536 callers start concurrently, and faults
+//     hit the write that carries all their requests.
+//   - Options: in 30% of runs, this module's client uses its default options, and faults last long enough to trigger
+//     the default timeouts. In the other runs it uses small tables and short timeouts.
+//   - Order: the leader may commit requests in any order, and a node may hold back a reply so that later replies
+//     overtake it.
+//   - Durations: most delays are measured in milliseconds. In some runs, waits and leases last up to 65,535 s, backoffs
+//     reach an hour, and partitions last for days. Some servers reject a client for an entire burst, driving its
+//     backoff to the cap. Some callers ask to wait for hours but set a deadline only seconds away.
+//   - Overlaps: an old connection can open, deliver data or end several seconds late, while newer connections are in
+//     use. Some runs use only a few distinct delays, so that many events coincide.
+//   - Counters: in some runs, clocks, owners, dial counters, tokens and operation IDs start near a 31-, 32-, 53-, 63-
+//     or 64-bit boundary.
+//   - Names: most are short, but some have the maximum length. In some runs, keys and addresses differ by a single
+//     byte, and each node has many addresses.
+//   - The wire: owners, tokens and durations contain line feeds, reads end at any byte, and nodes send keep-alives. A
 //     challenge can be late, malformed or missing, and a client can have the wrong secret.
-//   - Broken nodes: a minority may freeze or stay down for good, answer everything with an error, or pass the leader
-//     check and then fail every request. A node may also be slow throughout a burst. The leader may be slow to send its
-//     challenge throughout the run, as far as the client declares that it can cope.
-//   - Faults: each is disabled, rare or frequent in a given run (swarm testing). Package fault has their table.
+//   - Broken nodes: a minority of nodes may freeze or stay down permanently, reply to everything with an error, or pass
+//     the leader check and then fail every request. A node may also be slow for an entire burst. The leader may be slow
+//     to send its challenge for the entire run, up to the delay that the client claims to tolerate.
+//   - Faults: each fault is disabled, rare or frequent in a given run (swarm testing). Package fault lists them all.
 //
-// Coverage probes count the rare situations. A long sweep fails if it never hits one of them.
+// Coverage probes count rare situations. A long sweep fails if any probe is never hit.
 //
 // # Wire 0.4
 //
-// There are two wire formats, 0.3 and 0.4, and the traits of the client select one. On wire 0.3, a reply repeats the
-// key and the owner or token of its request. On wire 0.4, it repeats only a request ID. The trace translates these IDs
-// into keys and owners, so its observers need not know the wire.
+// The client's traits select one of two wire formats, 0.3 or 0.4. On wire 0.3, a reply echoes the request's key and its
+// owner or token. On wire 0.4, a reply echoes only a request ID. The trace translates request IDs into keys and owners,
+// so observers work with either format.
 //
-// On wire 0.4 there are 1, 3 or 5 nodes, a wait of 0 is a try-lock, and nodes answer I both to requests that they have
-// lost and to some that they have committed. No caller asks for a key set, which is several locks in one request.
+// On wire 0.4, a cluster has 1, 3 or 5 nodes, and a wait of 0 is a try-lock. Nodes reply I (indeterminate) to lost
+// requests and also to some committed ones. Callers never request a key set (several locks in one request).
 //
 // # What is not simulated
 //
-//   - Consensus. A committed grant is never lost unless a fault of the self-test breaks that assumption. A client
-//     cannot observe how the nodes agree.
-//   - Node clocks that jump, or drift by more than 2% (assumption a-lease). Only the self-test makes one jump.
-//   - Bytes that are corrupted or reordered in transit, which TCP and TLS prevent. Only nodes forge replies.
+//   - Consensus. A client cannot observe how the nodes reach agreement. A committed grant is never lost, except
+//     deliberately in a faulty-server run.
+//   - Node clocks that jump or drift by more than 2% (assumption a-lease). A node's clock jumps only in a faulty-server
+//     run.
+//   - Bytes corrupted or reordered in transit, which TCP and TLS prevent. Only nodes forge replies.
 //   - More than one pause, one crashed node or one partition at a time. Simultaneous faults mask each other, and a
-//     client sees the same events when they come in sequence.
-//   - Invalid arguments, or releases with the key or token of another grant. Unit tests cover the former, and package
-//     client makes the latter impossible.
-//   - More than 1,536 callers per client, or a full table of held grants at its default size of 4,096.
-//   - Overflow of a token or dial counter, which would take 584 years at one per nanosecond. Owners do wrap around.
-//   - Real sockets, and threads that run in parallel.
+//     client sees the same events when the faults occur in sequence.
+//   - Invalid arguments, or releases with another grant's key or token. Unit tests cover the former, and package client
+//     makes the latter impossible.
+//   - More than 1,536 callers per client, or filling the held-grant table at its default size of 4,096.
+//   - Overflow of a token or dial counter, which would take 584 years at one increment per nanosecond. Owners do wrap
+//     around.
+//   - Real sockets and parallel threads.
 //
 // # Determinism
 //
-// A cluster reads no clock, starts no goroutine and depends on no map order. Every decision is a draw from one
-// choice.Source, and equal draws produce equal runs on every machine.
+// A cluster never reads the real clock, starts a goroutine or depends on map iteration order. Every decision is drawn
+// from a single choice.Source, and the same draws produce the same run on every machine.
 //
-// # What is assumed of a client
+// # Client requirements
 //
-// Only the rules of the interface adapter.Client; a client that breaks them, for example by writing to a closed
-// connection, ends the run. Frames are parsed from the byte stream, however the client divides it into writes. Owners
-// are opaque: the server echoes the number that a client wrote.
+// The cluster assumes only that a client follows the rules of the adapter.Client interface. Breaking them, for example
+// by writing to a closed connection, ends the run. Frames are parsed from the byte stream, regardless of how the client
+// splits it into writes. Owners are opaque: the server echoes whatever number the client wrote.
 //
-// The checkers need to know for which call an acquire frame was written. A client that implements adapter.Attributor
-// says so. For any other client, the workload gives each open acquire a different pair of key and lease, called its
-// tag, by which the frame is recognized.
+// The checkers need to know which call each acquire frame belongs to. A client can report this by implementing
+// adapter.Attributor. For other clients, the workload gives each open acquire a unique (key, lease) pair, called a tag,
+// that identifies its frame.
 //
-// # Names in this package
+// # Terminology
 //
-// Frames are named by their letters, and "rule redact" or "assumption a-lease" by their IDs, as in client/PROTOCOL.md
-// and client/POLICY.md.
+// As in client/PROTOCOL.md and client/POLICY.md, comments refer to frames by letter and to rules and assumptions by ID
+// ("rule redact", "assumption a-lease").
 //
-//   - A session is a node's end of a connection. A proposal is a request that a node has accepted and not yet
-//     committed. A deposed leader has been replaced, and does not know it yet.
-//   - The model checker clones the cluster, and recognizes a state that it has seen by its encoding. Struct tags such
-//     as state:"own" say why a field need not be copied or encoded; package state explains them.
-//   - The event queue has a slot for each thing that can be scheduled. To arm a slot is to give it a window of time in
-//     which it will fire. A step of the cluster fires one slot. A step of a client passes it one input, and performs
-//     the effects that it returns. A turn is a step in which a caller or the nemesis acts.
-//   - An event is built in one shared variable. A method whose name starts with "begin" and that returns an event
-//     starts it, and emit or inject sends it to the observers.
-//   - A round of a caller consists of an acquire and the releases of its grant. These calls are the parts of the round.
-//     A call is open until it returns. A release joins another if it starts while that is open.
-//   - In the recovery phase, at the end of most runs, every client must get a free lock and then serve ordinary calls;
-//     recovery.go has its stages. In a rest, all callers pause for so long that whatever a client still keeps can be
-//     examined for leaks.
-//   - An incarnation of a client lasts from its start to its crash. The cluster calls enter before it runs code of a
-//     client and leave afterwards, so that it knows whom to blame for a panic.
-//   - At each opportunity for a fault, the code draws whether it strikes. To inject a fault is to count it and report
-//     it in the trace; the code that asked carries it out. The method "draws" only makes the draw, "inject" only
-//     injects, and "strikes" does both. A method whose name starts with "maybe" acts only if a fault calls for it.
-//   - A family is a fault that comes in several variants, such as the ways to tamper with a reply. When the family
-//     strikes, one of its variants is chosen, and the trace names that.
-//   - To taint a token or an owner is to tell the checkers that a forged reply has affected it, so that they do not
-//     blame a client that believes the reply.
+//   - A session is a node's end of a connection. A proposal is a request that a node has accepted but not yet
+//     committed. A deposed leader has been replaced but does not know it yet.
+//   - The model checker clones the cluster and recognizes visited states by their encoding. Struct tags such as
+//     state:"own" record why a field need not be copied or encoded; see package state.
+//   - The event queue has one slot for each action that can be scheduled. Arming a slot sets the time window in which
+//     it will fire. A cluster step fires one slot. A client step passes one input to the client and performs the
+//     effects it returns. A turn is a step in which a caller or the nemesis acts.
+//   - Events are built in one shared variable. A method such as begin or beginOn initializes and returns the event, and
+//     emit or inject sends it to the observers.
+//   - A caller's round consists of an acquire and the releases of the resulting grant. Each of these calls is a part of
+//     the round. A call is open (pending) until it returns. A release joins another release if it starts while the
+//     first is open.
+//   - The recovery phase ends most runs. Every client must acquire a free lock and then serve ordinary calls; see
+//     recovery.go for the stages.
+//   - In an idle period, all callers stop long enough for the clients to be checked for leaks.
+//   - An incarnation is the lifetime of one client process, from start to crash. The cluster calls enter before running
+//     client code and leave afterward, so that it can tell client panics from its own.
+//   - Wherever a fault could occur, a random draw decides whether it does. Injecting a fault counts it and records it
+//     in the trace; the call site then applies its effect. The draws method only makes the draw, inject only injects,
+//     and maybeInject does both. Other methods whose names start with "maybe" usually act only if a fault occurs.
+//   - A family is a fault with several variants, such as the different ways to tamper with a reply. When a family is
+//     injected, one variant is chosen and recorded in the trace.
+//   - Tainting a token or owner tells the checkers that a forged reply affected it, so that they do not blame the
+//     client for believing the reply.
 package cluster

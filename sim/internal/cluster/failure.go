@@ -14,38 +14,38 @@ import (
 	"ticketing/sim/property"
 )
 
-// ending is what is known about the result of a run, apart from the invariants.
+// ending records how a run ended. Invariant violations are tracked separately by the checker.
 type ending struct {
 	quiescent   bool
 	serverFault fault.Fault      // see Cluster.ServerFault
-	findings    []*trace.Failure // see adapter.SelfChecker; shared between copies, and so never changed in place
-	fatal       *trace.Failure   // why a client cannot go on
+	findings    []*trace.Failure // see adapter.SelfChecker; shared between clones, so never modified in place
+	fatal       *trace.Failure   // why a client cannot continue
 	err         error            // why a client cannot be tested
 }
 
-// halted reports whether a client has ended the run, by failing or by being impossible to test.
+// halted reports whether the run stopped because a client failed fatally or could not be tested.
 func (e *ending) halted() bool { return e.fatal != nil || e.err != nil }
 
-// Quiescent reports whether the run has ended because nothing was left to do.
+// Quiescent reports whether the run ended because there was nothing left to do.
 func (c *Cluster) Quiescent() bool { return c.env.ending.quiescent }
 
-// Halted reports whether the run has ended because a client cannot go on.
+// Halted reports whether the run ended because a client could not continue.
 func (c *Cluster) Halted() bool { return c.env.ending.halted() }
 
-// Err returns the error of a client that could not be tested, or nil.
+// Err returns the error that prevented a client from being tested, or nil.
 func (c *Cluster) Err() error { return c.env.ending.err }
 
-// ServerFault returns the fault with which the server has broken an assumption on purpose, or fault.None.
+// ServerFault returns the fault that made the server deliberately violate a protocol assumption, or fault.None.
 func (c *Cluster) ServerFault() fault.Fault { return c.env.ending.serverFault }
 
-// ServerAtFault reports whether the server has broken an assumption, on purpose or not.
+// ServerAtFault reports whether the server violated a protocol assumption, deliberately or not.
 func (c *Cluster) ServerAtFault() bool { return c.env.log.checker.ServerAtFault() }
 
-// Score returns what the run has shown about each invariant so far.
+// Score returns the run's results so far for each invariant.
 func (c *Cluster) Score() invariant.Score { return c.env.log.checker.Score() }
 
-// Failures returns all distinct failures so far, earliest first. Within a step, violated invariants come first, then
-// what a client found itself, and then what ended the run. The caller must not modify the slice.
+// Failures returns all distinct failures so far, earliest first. Within a step, invariant violations come first, then
+// failures reported by the client itself, then the failure that ended the run. The caller must not modify the slice.
 func (c *Cluster) Failures() []*trace.Failure {
 	all := c.env.log.checker.Failures()
 	for _, f := range c.env.ending.findings {
@@ -54,8 +54,8 @@ func (c *Cluster) Failures() []*trace.Failure {
 	return withFailure(all, c.env.ending.fatal)
 }
 
-// withFailure returns a copy of all, which is ordered by step, with f inserted after the other failures of its step. It
-// returns all itself if f is nil.
+// withFailure returns a copy of all with f inserted after any other failures from the same step. The slice must be
+// sorted by step. If f is nil, withFailure returns the slice unchanged.
 func withFailure(all []*trace.Failure, f *trace.Failure) []*trace.Failure {
 	if f == nil {
 		return all
@@ -67,10 +67,10 @@ func withFailure(all []*trace.Failure, f *trace.Failure) []*trace.Failure {
 	return slices.Insert(slices.Clip(all), at, f)
 }
 
-// findingsMax bounds the distinct failures that the clients of one run may report about themselves.
+// findingsMax limits the number of distinct failures that clients may self-report in one run.
 const findingsMax = 256
 
-// collectFindings records the failures that a client has just found in itself.
+// collectFindings records any new failures found by the client's internal checks.
 func (e *env) collectFindings(client adapter.SelfChecker) {
 	e.enter()
 	findings := client.Findings()
@@ -87,8 +87,8 @@ func (e *env) collectFindings(client adapter.SelfChecker) {
 	}
 }
 
-// stamped returns f with the current time and step. If the clients keep logs, it also names the client that ran last,
-// so that a report can show the log of that client.
+// stamped returns a copy of f stamped with the current time and step. If the clients keep logs, it also records which
+// client ran last, so that the report can show that client's log.
 func (e *env) stamped(f trace.Failure) *trace.Failure {
 	f.At = e.queue.Now()
 	f.Step = e.log.step
@@ -97,29 +97,29 @@ func (e *env) stamped(f trace.Failure) *trace.Failure {
 	return &f
 }
 
-// halt is the value of the panic that abandons a step because a client cannot go on. It never leaves this package.
+// halt is the panic value used to abort a step when a client cannot continue. It never escapes this package.
 type halt struct{ err error }
 
-// breach ends the run because a client has broken a rule of the interface adapter.Client.
+// breach ends the run because a client broke a rule of the adapter.Client interface.
 func breach(text string) { panic(halt{adapter.InterfaceViolation(text)}) }
 
-// abandon ends the run with a violation of the property id. The site is a few words that tell this failure from others
-// of the same property, such as "busy loop". It may be empty.
+// abandon ends the run with a violation of the given property. site is an optional short label, such as "busy loop",
+// that distinguishes this failure from other violations of the same property.
 func abandon(id, site, format string, args ...any) {
 	panic(halt{&trace.Failure{Property: id, Site: site, Notes: []string{fmt.Sprintf(format, args...)}}})
 }
 
-// spinMax bounds the timers and dials of one client at one instant.
+// spinMax limits how many times a client may wake up or dial without virtual time advancing.
 const spinMax = 2000
 
-// spin counts the timers and dials of a client at the latest instant that had any. It is not part of the state
-// encoding: the model checker finds such loops as cycles.
+// spin counts a client's wakeups and dials at a single instant, to detect busy loops. It is left out of the state
+// encoding because the model checker detects such loops as cycles.
 type spin struct {
 	at    clock.Time
 	count int
 }
 
-// checkSpin counts a timer or dial of client c, and ends the run if the client keeps time from passing.
+// checkSpin counts a wakeup or dial by client c and ends the run if the client is stuck in a busy loop.
 func (cs *clients) checkSpin(c int) {
 	s := &cs.all[c].spin
 	if now := cs.queue.Now(); s.at != now {
@@ -132,34 +132,34 @@ func (cs *clients) checkSpin(c int) {
 	}
 }
 
-// A client may have unansweredPerCaller unanswered requests for each of its callers, which is more than the calls that
-// a caller can have open. It may have unansweredSpare more, for requests whose callers have given up.
+// Limits on a client's unanswered requests. unansweredPerCaller exceeds the number of calls one caller can have
+// pending, and unansweredSpare adds headroom for requests whose callers gave up.
 const (
 	unansweredPerCaller = 8
 	unansweredSpare     = 4096
 )
 
-// checkFlood ends the run if client c writes requests without end. The invariant checker gets slower with every
-// unanswered request, so such a run would take hours.
+// checkFlood ends the run if client c has too many unanswered requests. Each one slows down the invariant checker, so a
+// run with a client that never stops writing would take hours.
 func (cs *clients) checkFlood(c int) {
 	if n := cs.log.checker.Unanswered(c); n > unansweredSpare+unansweredPerCaller*cs.p.allCallers() {
-		abandon(property.Quiescence, "flood", "client %d floods the server: %d of its requests are unanswered", c, n)
+		abandon(property.Quiescence, "flood", "client %d flooded the server: %d of its requests are unanswered", c, n)
 	}
 }
 
-// SetWatch sets a function that is called with true before the cluster runs code of a client, and with false when that
-// has returned or panicked. Nil turns that off. Reset and CopyFrom keep the setting.
+// SetWatch sets a callback that is called with true before client code runs, and with false after it returns or panics.
+// Passing nil removes it. Reset and CopyFrom preserve the callback.
 func (c *Cluster) SetWatch(watch func(inClient bool)) { c.env.watch = watch }
 
-// enter notes that code of a client is about to run. Every call of a client stands between enter and leave, and
-// whatever goes wrong between the two is the client's fault.
+// enter records that client code is about to run. Every call into a client is bracketed by enter and leave, and
+// anything that goes wrong in between is blamed on the client.
 func (e *env) enter() { e.setInClient(true) }
 
-// leave notes that the code of a client has returned. Do not defer it: after a panic, recoverClient must still find
-// inClient set, or it would blame the simulator.
+// leave records that client code has returned. Do not defer it: inClient must still be set after a panic, or
+// recoverClient would blame the simulator.
 func (e *env) leave() { e.setInClient(false) }
 
-// setInClient records whether code of a client is running, and tells the function given to SetWatch.
+// setInClient records whether client code is running and notifies the SetWatch callback.
 func (e *env) setInClient(inClient bool) {
 	e.inClient = inClient
 	if e.watch != nil {
@@ -167,8 +167,8 @@ func (e *env) setInClient(inClient bool) {
 	}
 }
 
-// recoverClient ends the run if a client has panicked, or if the cluster has raised a halt because of a client. Any
-// other panic is a bug of the simulator, and propagates. recoverClient must be deferred.
+// recoverClient recovers from a client panic or a halt and ends the run. Any other panic is a simulator bug and is
+// re-raised. recoverClient must be deferred.
 func (c *Cluster) recoverClient() {
 	e := &c.env
 	switch recovered := recover().(type) {

@@ -7,29 +7,33 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// A fault, whether of the network or of the cluster, takes three steps. A draw decides whether it strikes. Injecting it
-// does the bookkeeping: the fault is counted and appears in the trace. Then the code that asked carries it out. Most
-// call sites use strikes, which draws and injects. The others call draws first, and inject once they know that the
-// fault has an effect.
+// Every network or cluster fault is handled in three steps:
 //
-// Some faults are variants of another fault, their family. For example, the family Tamper says that a node tampers with
-// a reply, and its variant ByzantineToken that it changes the token. Only the family is drawn at a rate. When it
-// strikes, its call site picks one of the allowed variants and injects that too.
+//  1. A random draw decides whether the fault occurs.
+//  2. inject counts the fault and records it in the trace.
+//  3. The call site applies the fault's effect.
+//
+// Most call sites use maybeInject, which combines the first two steps. The rest call draws first and call inject only
+// when they know the fault will have an effect.
+//
+// Related faults are grouped into families. For example, the Tamper family covers all tampering with replies, and its
+// ByzantineToken variant changes the token. The random draw uses the family's rate. If the fault occurs, the call site
+// picks one of the enabled variants and injects it as well.
 
-// Rates has the probability of each fault per opportunity, out of choice.ProbOne. Zero turns a fault off. A variant
-// (see fault.Row.Family) strikes at the rate of its family, so for a variant it only matters whether the entry is zero.
+// Rates holds each fault's probability per opportunity, out of choice.ProbOne. Zero disables the fault. A variant uses
+// its family's rate (see fault.Row.Family), so its own entry only enables or disables it.
 type Rates [fault.Num]uint16
 
 // Budgets limits how often each fault is injected in a run. Zero means unlimited.
 type Budgets [fault.Num]uint8
 
-// enabled reports whether f is on in this run, and has budget left.
+// enabled reports whether f is enabled in this run and has not used up its budget.
 func (e *env) enabled(f fault.Fault) bool {
 	unlimited := e.p.Budgets[f] == 0
 	return e.p.Rates[f] != 0 && (unlimited || e.budgets[f] > 0)
 }
 
-// rate returns the probability with which f strikes now. Most faults strike only during a burst.
+// rate returns the current probability of f. Most faults occur only during a burst.
 func (e *env) rate(f fault.Fault) uint16 {
 	if !e.enabled(f) {
 		return 0
@@ -39,7 +43,7 @@ func (e *env) rate(f fault.Fault) uint16 {
 		return e.rate(row.Family)
 	case !e.healthy:
 		return e.p.Rates[f]
-	case e.p.Nemesis.OnceAt > 0: // The run has a single burst, and no fault of any kind outside it.
+	case e.p.Nemesis.OnceAt > 0: // A single-burst run injects no faults outside the burst.
 		return 0
 	case row.When == fault.Always, row.When == fault.WhileWorking && e.opsLeft > 0:
 		return e.p.Rates[f]
@@ -47,14 +51,14 @@ func (e *env) rate(f fault.Fault) uint16 {
 	return 0
 }
 
-// drawOutcome decides whether f strikes at this opportunity, and in which of several ways, such as the byte at which a
-// write stops. It returns 0 if f does not strike, and otherwise a number in [1, outcomes]. A fault that cannot strike
-// makes no draw, so that replay files survive the addition of a fault.
+// drawOutcome randomly decides whether f occurs now and, if so, picks one of its possible outcomes, such as the byte at
+// which a write stops. It returns a number in [1, outcomes], or 0 if f does not occur. A fault with a zero rate
+// consumes no draw, so adding a new fault does not invalidate replay files.
 func (c component) drawOutcome(src choice.Source, f fault.Fault, outcomes int) int {
 	return c.drawOutcomeAt(c.rate(f), src, f, outcomes)
 }
 
-// drawOutcomeAt is like drawOutcome, with the given rate in place of that of f.
+// drawOutcomeAt is like drawOutcome but takes an explicit rate.
 func (c component) drawOutcomeAt(rate uint16, src choice.Source, f fault.Fault, outcomes int) int {
 	if rate == 0 {
 		return 0
@@ -62,14 +66,15 @@ func (c component) drawOutcomeAt(rate uint16, src choice.Source, f fault.Fault, 
 	return src.Choose(choice.Label{Stream: c.stream, Name: f.String(), Probability: rate}, 1+outcomes)
 }
 
-// draws reports whether f strikes at this opportunity. Unlike strikes, it leaves it to the caller to inject f.
+// draws randomly decides whether f occurs now. Unlike maybeInject, it does not inject f.
 func (c component) draws(f fault.Fault) bool { return c.drawOutcome(c.src, f, 1) > 0 }
 
-// inject does the bookkeeping for a fault that strikes; it does not carry the fault out. It counts f, spends one unit
-// of its budget, and emits the event that the caller has begun, marked with f. That event is FaultInjected, or one that
-// says more, such as NodeCrashed.
+// inject records that f occurred; the caller is responsible for applying its effect. It counts f, decrements its
+// budget, and emits the current event with Fault set to f. The caller must already have started that event, either as
+// FaultInjected or as a more specific kind such as NodeCrashed.
 //
-// With fault.None, inject only emits the event. This suits an event that a fault may or may not have caused.
+// If f is fault.None, inject just emits the event, which is convenient for events that only sometimes result from a
+// fault.
 func (e *env) inject(f fault.Fault) {
 	if f != fault.None {
 		e.probes.Hit(f.Probe())
@@ -78,9 +83,9 @@ func (e *env) inject(f fault.Fault) {
 		e.budgets[f]--
 	}
 	if f.IsFamily() {
-		return // The caller goes on to inject one of the variants, and the trace names only that.
+		return // The caller injects a specific variant next, and only the variant appears in the trace.
 	}
-	if f.Row().Breaks != "" { // With this fault the server breaks an assumption of the protocol.
+	if f.Row().Breaks != "" { // This fault makes the server violate a protocol assumption.
 		e.ending.serverFault = f
 	}
 	if f.AltersFrames() {
@@ -90,25 +95,25 @@ func (e *env) inject(f fault.Fault) {
 	e.emit()
 }
 
-// A place says what a fault strikes: a node, a connection, both or neither.
+// A faultTarget identifies the node and connection affected by a fault. Both are optional.
 type place struct {
 	node int16
 	conn dialer
 }
 
-// nowhere is the place of a fault whose report names neither a node nor a connection.
+// noTarget is used for faults that are reported without a node or connection.
 var nowhere = atNode(trace.None)
 
-// atNode returns the place of a fault that strikes node n, and none of its connections in particular.
+// atNode returns the target for a fault that affects node n as a whole.
 func atNode(n int16) place { return place{node: n, conn: dialer{client: trace.None}} }
 
-// injectAt injects f, and reports it as FaultInjected.
+// injectAt injects f and reports it in a FaultInjected event for the given target.
 func (e *env) injectAt(f fault.Fault, at place) {
 	e.beginFault(at)
 	e.inject(f)
 }
 
-// beginFault starts a FaultInjected event for the given place.
+// beginFault starts a FaultInjected event for the given target.
 func (e *env) beginFault(at place) *trace.Event {
 	v := e.begin(trace.FaultInjected)
 	v.Node = at.node
@@ -116,7 +121,8 @@ func (e *env) beginFault(at place) *trace.Event {
 	return v
 }
 
-// strikes draws whether f strikes, and injects it if so. The caller carries it out.
+// maybeInject randomly decides whether f occurs now. If so, it records the fault and returns true, and the caller must
+// apply the fault's effect.
 func (c component) strikes(f fault.Fault, at place) bool {
 	if !c.draws(f) {
 		return false
@@ -125,20 +131,20 @@ func (c component) strikes(f fault.Fault, at place) bool {
 	return true
 }
 
-// networkFaults implements network.Injector, so that the faults of the network have rates, budgets and reports like
-// those of the cluster.
+// networkFaults implements network.Injector, so that network faults use the same rates, budgets and reporting as
+// cluster faults.
 type networkFaults struct {
 	component
 	clients *clients
 }
 
-// Draw returns 0 if f does not strike at this opportunity, and otherwise a number in [1, outcomes].
+// Draw randomly decides whether f occurs now. It returns a number in [1, outcomes] if so, and 0 otherwise.
 func (n networkFaults) Draw(src choice.Source, f fault.Fault, outcomes int) int {
 	return n.drawOutcome(src, f, outcomes)
 }
 
-// Inject counts f and reports it. The network knows connection c only by its index, so Inject adds the client and the
-// ID by which the trace knows it.
+// Inject counts f and records it in the trace, translating the network's connection index c into a client and
+// connection ID.
 func (n networkFaults) Inject(f fault.Fault, c network.Conn) {
 	n.injectAt(f, place{node: trace.None, conn: n.clients.dialers[c]})
 }

@@ -14,17 +14,16 @@ import (
 // The network carries bytes, but the checkers reason about frames. The functions in this file parse both byte streams
 // of a connection and emit an event for each frame.
 //
-// A client may divide its requests into writes as it likes. So they are parsed from clientConn.outgoing, which holds
-// the write in flight, preceded by the start of an incomplete request if earlier writes have left one. Each request
-// gets two events: FrameWritten when the write that completes it starts, and FrameSent or FrameUnsent when that write
-// ends.
+// Requests can span writes, so they are parsed from clientConn.outgoing, which holds any partial request left by
+// earlier writes followed by the in-flight write. Each request produces two events: FrameWritten when the write
+// containing its last byte starts, and FrameSent or FrameUnsent when that write ends.
 //
-// A short write cuts a request if the transport accepts only the start of it. The request then counts as sent, and
-// clientConn.cutRequest keeps a copy. If the client goes on to write the rest, the same request is complete in outgoing
-// for a second time, and the copy serves to recognize it, so that it gets no further events.
+// If a short write cuts off a request partway, the request counts as sent and a copy is saved in clientConn.cutRequest.
+// When the client writes the remainder, the complete request appears in outgoing again. The saved copy is used to
+// recognize it and avoid emitting its events twice.
 
-// emitFramesWritten emits FrameWritten for each request that is completed by the write that client c is starting on k.
-// It returns the incomplete request in which the write ends, which is empty if the write ends at a frame boundary.
+// emitFramesWritten emits FrameWritten for each request completed by client c's new write on k. It returns the trailing
+// partial request, which is empty if the write ends at a frame boundary.
 func (cs *clients) emitFramesWritten(c int, k *clientConn) (incomplete []byte) {
 	at := k.alreadyReported()
 	for at < len(k.outgoing) {
@@ -43,10 +42,9 @@ func (cs *clients) emitFramesWritten(c int, k *clientConn) (incomplete []byte) {
 	return k.outgoing[at:]
 }
 
-// emitFramesSent emits the second event of each request when the write of client c on k has ended, and the transport
-// has accepted so many bytes of k.outgoing. The event is FrameSent if those include any byte of the request, and
-// FrameUnsent if not. emitFramesSent updates k.cutRequest, and returns the total length of the requests that were
-// accepted in full.
+// emitFramesSent emits an event for each request in client c's finished write on k: FrameSent if the transport accepted
+// any of the request's bytes, and FrameUnsent otherwise. The accepted bytes are k.outgoing[:accepted]. It updates
+// k.cutRequest and returns the total length of the fully accepted requests.
 func (cs *clients) emitFramesSent(c int, k *clientConn, accepted int) (whole int) {
 	at := k.alreadyReported()
 	if at <= accepted {
@@ -60,7 +58,7 @@ func (cs *clients) emitFramesSent(c int, k *clientConn, accepted int) (whole int
 			kind = trace.FrameSent
 		}
 		e := cs.beginRequest(kind, c, k, at)
-		e.Assumed = k.ending && !cs.p.Traits.Sockets // A real process has had the result of its send.
+		e.Assumed = k.ending && !cs.p.Traits.Sockets // A real process already knows the result of its send.
 		request, size := cs.parseRequest(e, k, k.outgoing[at:])
 		if size == 0 {
 			break
@@ -79,16 +77,15 @@ func (cs *clients) emitFramesSent(c int, k *clientConn, accepted int) (whole int
 		at = end
 	}
 
-	// A request that an earlier write has cut is remembered until the transport has accepted all of it, because the
-	// client may need several writes for the rest.
+	// Keep a partially sent request until the transport has accepted all of it, which may take several more writes.
 	if whole > 0 || cut != nil {
 		k.cutRequest = append(k.cutRequest[:0], cut...)
 	}
 	return whole
 }
 
-// alreadyReported returns how many bytes at the start of k.outgoing have had their events with an earlier write. That
-// is the length of the cut request if the client has now written the rest of it, and 0 otherwise.
+// alreadyReported returns how many leading bytes of k.outgoing were already traced during an earlier write. This is
+// len(k.cutRequest) if the client has now written the rest of that request, and 0 otherwise.
 func (k *clientConn) alreadyReported() int {
 	if bytes.HasPrefix(k.outgoing, k.cutRequest) {
 		return len(k.cutRequest)
@@ -96,7 +93,7 @@ func (k *clientConn) alreadyReported() int {
 	return 0
 }
 
-// beginRequest starts an event of client c for the request that begins at k.outgoing[at].
+// beginRequest starts an event for client c's request at k.outgoing[at].
 func (cs *clients) beginRequest(kind trace.Kind, c int, k *clientConn, at int) *trace.Event {
 	e := cs.begin(kind, c)
 	e.Conn = k.id
@@ -104,13 +101,13 @@ func (cs *clients) beginRequest(kind trace.Kind, c int, k *clientConn, at int) *
 	return e
 }
 
-// parseRequest parses the first frame of data, which a client has written at offset e.Offset of connection k, and
-// stores its size in e. There are three cases:
+// parseRequest parses the first frame in data, which a client wrote at e.Offset on connection k, and stores the frame's
+// size in e. There are three cases:
 //
-//   - The frame is valid. The request is returned, and may be used until the next frame is parsed.
-//   - The frame is incomplete. The request is nil and the size is 0.
-//   - The frame is invalid, or is the wrong digest. The request is nil, and all of data counts as one invalid frame,
-//     whose bytes are put in e.Word.
+//   - For a valid frame, it returns the request, which may be used until the next frame is parsed.
+//   - For an incomplete frame, it returns nil and 0.
+//   - For an invalid frame or a wrong digest, it treats all of data as one invalid frame, stores the bytes in e.Word,
+//     and returns nil and len(data).
 func (cs *clients) parseRequest(e *trace.Event, k *clientConn, data []byte) (request *wire.Message, size int) {
 	request = &cs.frame
 	size, err := cs.dialect.parseRequest(e.Offset, data, request)
@@ -118,7 +115,7 @@ func (cs *clients) parseRequest(e *trace.Event, k *clientConn, data []byte) (req
 		return nil, 0
 	}
 
-	// Only a prefix is compared, because the digest of wire 0.4 is shorter than k.digest, which is padded with zeros.
+	// Compare only a prefix, because wire 0.4 uses a shorter digest and k.digest is zero-padded.
 	e.WrongDigest = request.Op == wire.OpDigest && !bytes.HasPrefix(k.digest[:], request.Text)
 	if size == 0 || e.WrongDigest {
 		e.Word = data
@@ -129,8 +126,8 @@ func (cs *clients) parseRequest(e *trace.Event, k *clientConn, data []byte) (req
 	return request, size
 }
 
-// recordRequest remembers a request that a client is writing, so that the later events about it, on the client and on
-// the server, can name its owner and its call. The event e says which client writes it, and where.
+// recordRequest records an outgoing request so that later client and server events can identify its owner and call. e
+// supplies the client and the request's position in the stream.
 func (cs *clients) recordRequest(e *trace.Event, request *wire.Message) {
 	if hasRequestID(request) {
 		cs.addRequest(positionOf(e), *request)
@@ -142,8 +139,7 @@ func (cs *clients) recordRequest(e *trace.Event, request *wire.Message) {
 	}
 }
 
-// describeRequest copies the fields of a request to e, and adds the call for which the client has written it, if that
-// is known.
+// describeRequest copies the request's fields to e, along with the call it belongs to, if known.
 func (cs *clients) describeRequest(e *trace.Event, request *wire.Message) {
 	cs.fillInOwner(request, positionOf(e))
 	cs.describeFrame(e, request)
@@ -152,7 +148,7 @@ func (cs *clients) describeRequest(e *trace.Event, request *wire.Message) {
 	}
 }
 
-// hasRequestID reports whether m is a request of wire 0.4 or the reply to one. No frame of wire 0.3 has an ID.
+// hasRequestID reports whether m carries a request ID. Only wire 0.4 requests and their replies do.
 func hasRequestID(m *wire.Message) bool { return m.ID != 0 }
 
 // A framePosition identifies a frame in one direction of a connection.
@@ -161,29 +157,29 @@ type framePosition struct {
 	offset uint64
 }
 
-// positionOf returns the position of the frame that the event e describes.
+// positionOf returns the position of the frame described by e.
 func positionOf(e *trace.Event) framePosition {
 	return framePosition{dialer{client: e.Client, incarnation: e.Incarnation, id: e.Conn}, e.Offset}
 }
 
-// fillInOwner gives a request of wire 0.4, which has no owner on the wire, the owner that the cluster made up when the
-// client wrote it at the given position. It leaves a request of wire 0.3 alone.
+// fillInOwner sets the owner of a wire 0.4 request. That format has no owner field, so it uses the synthetic owner
+// assigned when the client wrote the request at the given position. Wire 0.3 requests are left unchanged.
 func (e *env) fillInOwner(request *wire.Message, at framePosition) {
 	if hasRequestID(request) {
 		request.Owner = e.ownerAt(at)
 	}
 }
 
-// describeFrame copies the fields of the frame m to event, whose Client must be set.
+// describeFrame copies m's fields to event. event.Client must already be set.
 func (e *env) describeFrame(event *trace.Event, m *wire.Message) {
 	event.Frame = m.Op
 	switch m.Op {
 	case wire.OpDigest:
-		return // A digest is derived from the secret, so it stays out of the trace (rule redact).
+		return // The digest is derived from the secret, so keep it out of the trace (rule redact).
 	case wire.OpChallenge:
-		event.Word = m.Text // The Key of a challenge names no lock, so only the nonce is copied.
+		event.Word = m.Text // Copy only the nonce; a challenge's Key is not a lock name.
 		return
-	default: // All fields of the other frames are copied below.
+	default: // Other frames are copied in full below.
 	}
 
 	event.ID = m.ID
@@ -193,7 +189,7 @@ func (e *env) describeFrame(event *trace.Event, m *wire.Message) {
 	event.Word = m.Text
 	event.LeaderCheck = wire03.IsLeaderCheck(m)
 
-	// On wire 0.4, a reply gets the owner of the acquire with the same ID. If there is no such acquire, it has none.
+	// A wire 0.4 reply inherits its owner from the acquire with the same ID, so an unmatched reply has no owner.
 	lacksOwner := hasRequestID(m) && m.Owner == 0
 	if m.Op == wire.OpAcquire {
 		e.owners.describeAcquire(event, m.Owner)
@@ -203,18 +199,18 @@ func (e *env) describeFrame(event *trace.Event, m *wire.Message) {
 
 	if len(m.Key) > 0 && !event.LeaderCheck {
 		event.Key = e.keyOf(m.Key)
-		if event.Key == trace.None { // A key that the workload does not use has no index, so it is spelled out.
+		if event.Key == trace.None { // Keys outside the workload have no index, so record the key itself.
 			event.Word = m.Key
 		}
 	}
 }
 
-// answersAcquire reports whether op is one of the replies that name the owner of an acquire: a grant, T or B.
+// answersAcquire reports whether op is a reply to an acquire that carries its owner: granted, timed out or busy.
 func answersAcquire(op wire.Op) bool {
 	return op == wire.OpGranted || op == wire.OpTimedOut || op == wire.OpBusy
 }
 
-// A replyStream is a part of the bytes from a node that starts at a frame boundary.
+// A replyStream is a portion of a node's output, starting at a frame boundary.
 type replyStream struct {
 	data          []byte
 	framePosition // where data begins
@@ -239,9 +235,9 @@ func (e *env) endsInsideFrame(r replyStream) bool {
 	return false
 }
 
-// readReplies emits the events for data that client c receives at an offset of connection k: BytesReceived, and then
-// ReplyRead for each frame that the data completes. It parses nothing after a frame that is fatal to the connection,
-// or once the client has closed the connection, because the client must ignore those bytes.
+// readReplies emits events for data that client c received at the given offset on k: BytesReceived, followed by
+// ReplyRead for each completed frame. Parsing stops after a frame that is fatal to the connection, or once the client
+// closes the connection, because the client must ignore any further bytes.
 func (cs *clients) readReplies(c int, k *clientConn, offset uint64, data []byte) {
 	r := replyStream{data: cs.replies[:0], framePosition: framePosition{cs.dialers[k.conn], k.replyOffset}}
 	if !k.closed && !k.final {
@@ -277,8 +273,8 @@ func (cs *clients) readReplies(c int, k *clientConn, offset uint64, data []byte)
 			e.Word = r.data
 			k.final = true
 		case wire.OpMoved, wire.OpError, wire.OpRefused:
-			k.final = !hasRequestID(m) // With an ID, the frame ends only the request that it names.
-		default: // The stream goes on.
+			k.final = !hasRequestID(m) // A frame with an ID fails only that request, not the connection.
+		default: // Keep parsing.
 		}
 		cs.hitReplyProbes(m, n)
 		cs.emit()
@@ -301,14 +297,14 @@ func (e *env) describeReply(event *trace.Event, r *replyStream) {
 	}
 }
 
-// traceReplies emits ReplyWritten for each frame in the data that a node writes on connection c. Tracing must be on.
+// traceReplies emits ReplyWritten for each frame a node writes on connection c. Tracing must be enabled.
 //
-// If a fault has just made up or altered this write, the events also get the raw bytes of their frames, so that a
-// report can show exactly what was sent. A malformed frame has its bytes in Word already, and all keep-alives are
-// alike.
+// If a fault forged or altered this write, the events also include the raw bytes, so that a report can show exactly
+// what was sent. The exceptions are malformed frames, whose bytes are already in Word, and keep-alives, which are all
+// identical.
 func (s *servers) traceReplies(c int32, data []byte) {
 	altered := s.log.alteredStep == s.log.step
-	s.log.alteredStep = 0 // A fault alters one write at most.
+	s.log.alteredStep = 0 // A fault alters at most one write.
 
 	r := replyStream{data: data, framePosition: s.position(c)}
 	for len(r.data) > 0 {
@@ -322,7 +318,8 @@ func (s *servers) traceReplies(c int32, data []byte) {
 	}
 }
 
-// TraceInFlight emits BytesInFlight for each direction of each connection that has any. Tracing must be on.
+// TraceInFlight emits a BytesInFlight event for each connection and direction with undelivered bytes. Tracing must be
+// enabled.
 func (c *Cluster) TraceInFlight() {
 	for i, d := range c.clients.dialers {
 		for _, side := range [...]network.Side{network.Dialer, network.Acceptor} {
@@ -337,8 +334,8 @@ func (c *Cluster) TraceInFlight() {
 	}
 }
 
-// traceOrphans emits GrantOrphaned for each orphan that client c has gained in its last step. It does nothing if the
-// client does not expose its orphans. Tracing must be on.
+// traceOrphans emits GrantOrphaned for each grant that became an orphan in client c's last step. It does nothing if the
+// client does not expose its orphans. Tracing must be enabled.
 func (cs *clients) traceOrphans(c int) {
 	inspector, ok := cs.all[c].process.Client.(adapter.Inspector)
 	if !ok {
@@ -361,7 +358,7 @@ func (cs *clients) traceOrphans(c int) {
 	cs.orphans[c] = current
 }
 
-// An orphan is a grant that a client is about to release because no caller has it.
+// An orphan is a grant that no caller will receive, so the client releases it on its own.
 type orphan struct {
 	key   string
 	token uint64

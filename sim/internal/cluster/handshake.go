@@ -9,11 +9,11 @@ import (
 	"ticketing/model/wire04"
 )
 
-// A node begins the handshake by sending a challenge with a nonce. The client answers with a digest of the nonce and
-// its secret. On wire 0.4, the node then says whether it accepts the digest.
+// A node starts the handshake by sending a challenge containing a nonce. The client responds with a digest of the nonce
+// and its secret. On wire 0.4, the node then reports whether it accepted the digest.
 
-// accepted opens the session for connection c, which a node has just accepted. Usually the node sends its challenge at
-// once. If it is frozen or paused, or a fault strikes, the challenge may be late, malformed or missing.
+// accepted opens a session for the newly accepted connection c. The node normally sends its challenge immediately, but
+// the challenge may be late, malformed or missing if the node is frozen or paused, or if a fault is injected.
 func (s *servers) accepted(c int32) {
 	at := s.atConn(c)
 	node := at.node
@@ -28,9 +28,10 @@ func (s *servers) accepted(c int32) {
 	case broken.frozen():
 		// The connection stays open and silent.
 	case s.strikes(fault.NoChallenge, at):
-		// The connection stays open, and the client waits in vain.
+		// The connection stays open, but the challenge never arrives.
 	case s.paused.hasNode(node):
-		// The kernel has accepted the connection. The challenge is due at once, but is postponed until the pause ends.
+		// The kernel accepts connections even while the process is paused. Schedule the challenge with no delay, so
+		// that it is sent as soon as the node resumes.
 		s.arm(s.firstSlot[lateChallenge]+int(c), Window{})
 	case s.strikes(fault.CloseOnAccept, at):
 		s.server.Close(c)
@@ -47,8 +48,8 @@ func (s *servers) accepted(c int32) {
 	}
 }
 
-// lateChallengeSlots returns how many slots of the event queue a run needs for late challenges: one per connection if a
-// fault can delay a challenge. Other runs get none, because every slot slows the queue down.
+// lateChallengeSlots returns the number of event queue slots needed for delayed challenges. Every slot slows down the
+// queue, so it returns one per connection if a fault can delay a challenge, and 0 otherwise.
 func (s *servers) lateChallengeSlots() int {
 	if s.enabled(fault.LateChallenge) || s.enabled(fault.SlowAdmission) || s.enabled(fault.PauseNode) {
 		return s.p.Net.Conns
@@ -56,15 +57,15 @@ func (s *servers) lateChallengeSlots() int {
 	return 0
 }
 
-// cancelChallenge withdraws the late challenge of connection c, which has ended, if one is scheduled.
+// cancelChallenge cancels any delayed challenge for the closed connection c.
 func (s *servers) cancelChallenge(c int32) {
 	if s.hasSlots(lateChallenge) {
 		s.queue.Clear(s.firstSlot[lateChallenge] + int(c))
 	}
 }
 
-// challenge sends a valid challenge on connection c. On wire 0.3, a greeting may follow at once. On wire 0.4, nothing
-// may come between the challenge and the node's answer to the digest, so the greeting waits until then.
+// challenge sends a valid challenge on connection c. On wire 0.3, a leader notice may follow immediately. Wire 0.4
+// allows nothing between the challenge and the authentication result, so the notice is sent after authentication.
 func (s *servers) challenge(c int32) {
 	s.server.Challenge(c, s.makeNonce(c))
 	if !s.p.Server.Wire04 {
@@ -72,7 +73,7 @@ func (s *servers) challenge(c int32) {
 	}
 }
 
-// maybeGreet may send a greeting on the new connection c: an L that names the leader, if the node knows one.
+// maybeGreet may greet the new connection c with a leader notice (L), if the node knows who the leader is.
 func (s *servers) maybeGreet(c int32) {
 	node := s.server.Sessions[c].Node
 	leader := s.server.Nodes[node].KnownLeader
@@ -80,7 +81,7 @@ func (s *servers) maybeGreet(c int32) {
 		return
 	}
 
-	// Wire 0.3 names the leader by its address, and wire 0.4 by a number, which it calls a slot.
+	// Wire 0.3 identifies the leader by address, and wire 0.4 by slot number.
 	s.server.Send(c, &wire.Message{
 		Op:   wire.OpNotice,
 		Text: []byte(s.names.Addrs[leader]),
@@ -88,9 +89,9 @@ func (s *servers) maybeGreet(c int32) {
 	})
 }
 
-// makeNonce returns the nonce for the challenge on connection c, in s.scratch. A fault may pick an unusual one.
-// Otherwise consecutive connections of a client get different ones, except in a scope, where that would only add
-// states.
+// makeNonce returns the challenge nonce for connection c. The result aliases s.scratch. Normally a client gets a
+// different nonce on each connection, but model checker scopes use a constant to keep the state space small. The
+// OddNonce fault substitutes an unusual nonce.
 func (s *servers) makeNonce(c int32) []byte {
 	s.scratch = s.scratch[:0]
 	switch {
@@ -104,7 +105,7 @@ func (s *servers) makeNonce(c int32) []byte {
 	return s.scratch
 }
 
-// maxNonce is the length of the nonce that fills a challenge of wire 0.3 up to the frame limit.
+// maxNonce is the length of the longest nonce that fits in a wire 0.3 challenge.
 const maxNonce = wire03.MaxFrame - len(wire03.ChallengeName) - len(" ") - len("\n")
 
 // oddNonces lists valid nonces that a client must not trim, split, decode or truncate.
@@ -112,8 +113,8 @@ var oddNonces = [...]string{
 	"two words", " ", " padded ", "return\r", "\x00\xff", padding[:maxNonce], "MixedCase-_+/0==", "é열",
 }
 
-// badChallenges03 returns the frames that a node of wire 0.3 can send in place of a valid challenge: challenges without
-// a nonce, without a name or with a nonce that is too long, and frames that are valid only later.
+// badChallenges03 returns frames that a wire 0.3 node can send instead of a valid challenge: challenges with no nonce,
+// no name or an oversized nonce, and frames that are valid only later in the stream.
 func badChallenges03() (all [][]byte) {
 	for _, m := range []wire.Message{
 		{Op: wire.OpChallenge, Key: []byte(wire03.ChallengeName)},

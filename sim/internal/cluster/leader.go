@@ -7,9 +7,11 @@ import (
 	"ticketing/network"
 )
 
-// There is no consensus protocol: the cluster appoints the leader. Server.Leader is the one node that can commit.
-// Node.Leads says that a node believes that it leads, which a deposed leader does until it steps down.
-// Node.KnownLeader is the node to which a follower redirects its clients.
+// The cluster appoints the leader directly instead of running a consensus protocol. Three fields track leadership:
+//
+//   - Server.Leader is the only node that can commit.
+//   - Node.Leads is set if the node believes it is the leader. It stays set on a deposed leader until it steps down.
+//   - Node.KnownLeader is where a follower redirects its clients.
 
 // clearLeader leaves the cluster without a leader and schedules an election.
 func (s *servers) clearLeader() {
@@ -20,11 +22,11 @@ func (s *servers) clearLeader() {
 	s.armElection()
 }
 
-// armElection schedules the end of an election, at which elect appoints the leader.
+// armElection schedules a call to elect for when the election ends.
 func (s *servers) armElection() { s.arm(s.firstSlot[election], s.p.Server.Election) }
 
-// elect ends an election by drawing a new leader. If no node can be elected, it schedules another election. It does
-// nothing if there is a leader that is not paused, as when the election was called during a pause that has since ended.
+// elect ends an election by picking a random leader, or schedules another election if no node is eligible. It does
+// nothing if there is already a running leader, which happens when a paused leader resumes before the election ends.
 func (s *servers) elect() {
 	if l := s.server.Leader; l >= 0 && !s.paused.hasNode(l) {
 		return
@@ -36,13 +38,13 @@ func (s *servers) elect() {
 	}
 }
 
-// electable reports whether node n can become the leader: it is up, and neither paused nor broken.
+// electable reports whether node n can become the leader. It must be up and neither paused nor broken.
 func (s *servers) electable(n int) bool {
 	return s.server.Nodes[n].Up && !s.paused.hasNode(int16(n)) && s.broken[n] == notBroken
 }
 
-// becomeLeader makes node n the leader, and tells the followers. A change of leader is also the opportunity for two
-// faults of the self-test, which are off in ordinary runs.
+// becomeLeader makes node n the leader and notifies the followers. In faulty-server runs, it may also inject GrantsLost
+// or DenialByOldLeader.
 func (s *servers) becomeLeader(n int16) {
 	s.begin(trace.LeaderChanged, n)
 	s.emit()
@@ -59,8 +61,8 @@ func (s *servers) becomeLeader(n int16) {
 	}
 }
 
-// tellFollower lets node n learn of a new leader, which it may then announce to its clients. With the fault
-// StaleLeader, the node misses the news.
+// tellFollower notifies node n of a new leader, unless the StaleLeader fault drops the notification. The node may then
+// announce the new leader to its clients.
 func (s *servers) tellFollower(n, leader int16) {
 	node := &s.server.Nodes[n]
 	if node.Leads { // A deposed leader finds out only when it tries to commit.
@@ -82,18 +84,18 @@ func (s *servers) tellFollower(n, leader int16) {
 // canSend reports whether node n is neither paused nor frozen.
 func (s *servers) canSend(n int16) bool { return !s.paused.hasNode(n) && !s.broken[n].frozen() }
 
-// sendNotices makes node n send each of its clients an L that names leader, if it can.
+// sendNotices makes node n send a leader notice (L) to each of its clients, unless the node is paused or frozen.
 func (s *servers) sendNotices(n, leader int16) {
 	if s.canSend(n) {
 		s.server.SendNotices(n, leader)
 	}
 }
 
-// strangerAddr is an address with which no client is configured. It needs no resolver, so the trace shows the dial of a
-// real process that trusts it.
+// unknownAddr is an address that is not in any client's configuration. It is an IP literal, so a real process that
+// trusts it dials without a DNS lookup and the dial shows up in the trace.
 const strangerAddr = "127.0.0.1:5224"
 
-// nameStranger is like sendNotices, with strangerAddr as the leader.
+// announceUnknownLeader is like sendNotices but names unknownAddr as the leader.
 func (s *servers) nameStranger(n int16) {
 	for c := range s.server.Sessions {
 		session := &s.server.Sessions[c]
@@ -103,7 +105,7 @@ func (s *servers) nameStranger(n int16) {
 	}
 }
 
-// stop ends the process of node n. Its proposals and sessions are lost; committed state survives.
+// stop kills node n's process. Its uncommitted proposals and its sessions are lost, but committed state survives.
 func (s *servers) stop(n int16) {
 	node := &s.server.Nodes[n]
 	node.Up = false
@@ -124,8 +126,8 @@ func (s *servers) stop(n int16) {
 	}
 }
 
-// heal restores order at the end of a burst: there is a leader, deposed leaders have stepped down, and every node that
-// is not broken knows the leader.
+// heal restores normal operation at the end of a fault burst. It elects a leader if necessary, makes deposed leaders
+// step down, and tells every working node who the leader is.
 func (s *servers) heal() {
 	if s.server.Leader < 0 {
 		s.queue.Clear(s.firstSlot[election])

@@ -8,52 +8,55 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// A run draws the distance of a preemption, which is a number of points. If an edit of the client adds a point on the
-// way, the same draws preempt somewhere else, and a race no longer shows although it is still there. A Locator
-// translates between distances and places in the code, which most edits leave alone. Only its own run goes by places:
-// the result is ordinary draws again, which can be replayed and shrunk like any others.
+// A run records each preemption as a distance: the number of preemption points to count before switching goroutines.
+// Distances are fragile. If a change to the client adds a point, the same draws preempt somewhere else and the race
+// stops reproducing, even though the bug is still there.
+//
+// A Locator translates between distances and code locations, which survive most changes. Only the Locator's own run
+// uses locations. Its output is ordinary draws, which can be replayed and shrunk as usual.
 
-// A Preemption says by its place in the code where a run has preempted a guest.
+// A Preemption records the code location at which a guest (a Go client running as WebAssembly) was preempted.
 type Preemption struct {
-	Number int  // how many distances the run had drawn before
+	Number int  // number of preemption distances drawn earlier in the run
 	Sync   bool // see [adapter.Distance]
 	adapter.Place
 
-	// These say how often the guest had come by since the distance was drawn: at this very place, and before the same
-	// function in any caller.
+	// Passed counts earlier visits to this preemption point since the distance was drawn. PassedAnyCaller is similar
+	// but counts visits to the same function from any caller.
 	Passed, PassedAnyCaller int
 }
 
-// A Locator is a source of draws that also sees the preemption points of its run. It must be the run's own source, and
-// not be wrapped in another. It serves for one run.
+// A Locator is a choice.Source that also observes the run's preemption points. It must be passed to the cluster
+// directly, not wrapped in another source, and cannot be reused for a second run.
 type Locator struct {
-	// Recorder has the source to draw from. Its Draws repeat the run by distances alone.
+	// Recorder wraps the underlying source. Its recorded Draws reproduce the run without a Locator.
 	choice.Recorder
 
-	// Follow has the preemptions of an earlier run, in order. They take the place of the first Followed distances. A
-	// distance that they do not list is dropped, because it preempted nothing in that run.
+	// Follow lists the preemptions from an earlier run, in order, and Followed is the number of initial distance draws
+	// they override. A distance with no entry in Follow is dropped, because it caused no preemption in that run.
 	Follow   []Preemption
 	Followed int
-	// Aim, if not nil, takes the place of all later distances: every step is preempted there, if it gets there.
+	// Aim, if non-nil, overrides all distances after those covered by Follow. Every step that reaches this location is
+	// preempted there.
 	Aim *Preemption
-	// AnyCaller makes a place match whatever its caller is, since that may have been renamed or split up.
+	// AnyCaller ignores the calling function when matching locations, in case it was renamed or split up.
 	AnyCaller bool
 
-	// Found has the preemptions of the run.
+	// Found lists the preemptions that occurred in this run.
 	Found []Preemption
 
-	distances int // drawn so far
+	distances int // number of distances drawn so far
 
-	// These describe the latest distance.
-	next   Preemption            // where it ends; unless it is aimed, that is known only once it has
-	aimed  bool                  // it ends at the place of next, and not after the points that were drawn
-	points int                   // the points that were drawn
-	passed map[adapter.Place]int // how often each place has come by; those without a caller count all callers
-	total  int                   // how many points have come by
-	drawAt int                   // the index of its first draw in Draws
+	// State for the most recently drawn distance.
+	next   Preemption            // the target location if aimed, else the last point visited
+	aimed  bool                  // preempt at next's location instead of counting points
+	points int                   // the drawn distance, in preemption points
+	passed map[adapter.Place]int // visits per point; an empty Caller counts all callers
+	total  int                   // number of points visited
+	drawAt int                   // index in Draws of this distance's first draw
 }
 
-// Distances returns how many distances there are among draws.
+// Distances returns the number of preemption distances in draws.
 func Distances(draws []choice.Draw) (n int) {
 	for _, d := range draws {
 		if d.Name == distanceLabel {
@@ -63,7 +66,8 @@ func Distances(draws []choice.Draw) (n int) {
 	return n
 }
 
-// begin is told the distance that the run has just drawn, which is zero for none. It returns the one for the client.
+// begin takes a newly drawn preemption distance, or zero for no preemption, and returns the distance the client should
+// use instead.
 func (l *Locator) begin(drawn adapter.Distance) adapter.Distance {
 	number := l.distances
 	l.drawAt = len(l.Draws) - 1
@@ -77,7 +81,7 @@ func (l *Locator) begin(drawn adapter.Distance) adapter.Distance {
 	follows := number < l.Followed
 	l.aimed = false
 	switch {
-	case l.Overflow: // The draws are no longer recorded, so none can be changed.
+	case l.Overflow: // Draws are no longer being recorded, so they cannot be rewritten.
 		return drawn
 	case !follows && l.Aim != nil:
 		l.dropDraws()
@@ -92,10 +96,11 @@ func (l *Locator) begin(drawn adapter.Distance) adapter.Distance {
 		}
 		l.next, l.aimed = l.Follow[i], true
 	}
-	return adapter.Distance{Points: 1, Sync: l.next.Sync} // The client then asks at every point.
+	return adapter.Distance{Points: 1, Sync: l.next.Sync} // Make the client call Passes at every point.
 }
 
-// dropDraws changes the latest draws into those of a step without a preemption. They stay so unless the place comes by.
+// dropDraws rewrites the latest draws to mean "no preemption". If the client later reaches the target location, passes
+// rewrites them again.
 func (l *Locator) dropDraws() {
 	l.Draws = l.Draws[:l.drawAt+1]
 	l.Draws[l.drawAt].Value = 0
@@ -122,7 +127,7 @@ func (l *Locator) passes(place adapter.Place) bool {
 		return true
 	}
 
-	// No draw can express a distance beyond the largest bound, so a place that comes so late is passed.
+	// Skip the preemption if its distance exceeds the largest bound, because no draw could represent it.
 	i := slices.IndexFunc(distanceBounds[:], func(bound adapter.Distance) bool {
 		return bound.Sync == l.next.Sync && bound.Points >= l.total
 	})
@@ -135,7 +140,7 @@ func (l *Locator) passes(place adapter.Place) bool {
 	return false
 }
 
-// preempted notes that the client has been preempted at the latest point.
+// preempted records that the client was preempted at the last point it visited.
 func (l *Locator) preempted() {
 	if !l.Overflow {
 		l.Found = append(l.Found, l.next)

@@ -5,27 +5,28 @@ import (
 	"ticketing/model/trace"
 )
 
-// A Listener observes the events of a run. It does not get StepEnded, nor the events that are made only while a trace
-// function is set, such as BytesInFlight. Unlike the invariant checker it is not part of the cluster's state.
+// A Listener observes a run's events, except for StepEnded and tracing-only events such as BytesInFlight. Unlike the
+// invariant checker, a listener is not part of the cluster's state.
 type Listener interface {
-	// Start prepares the listener for a run. The header has no Parameters, and is valid only during the call.
+	// Start prepares the listener for a run. The header is valid only during the call, and its Parameters field is
+	// unset.
 	Start(run *trace.Header)
 	// Observe receives the next event, which is valid only during the call.
 	Observe(e *trace.Event)
 }
 
-// log hashes the events of a run and distributes them to their observers.
+// log hashes a run's events and distributes them to observers.
 type log struct {
 	step      int64  `state:"own"`
 	hash      uint64 `state:"own"`
 	checker   *invariant.Checker
 	listeners []Listener           `state:"own"`
-	header    trace.Header         `state:"scratch"` // for the listeners; as a local, each run would allocate it
+	header    trace.Header         `state:"scratch"` // passed to listeners; stored here to avoid an allocation per run
 	trace     func(*trace.Event)   `state:"own"`
-	wanted    [trace.NumKinds]bool `state:"own"` // the kinds that the checker observes
+	wanted    [trace.NumKinds]bool `state:"own"` // event kinds the checker observes
 
-	// alteredStep is the step in which a fault has last made up or altered what a node is about to write, or 0. The
-	// trace shows the raw bytes of that write, and only the parsed frames of any other.
+	// alteredStep is the last step in which a fault forged or altered a node's next write, or 0. The trace shows raw
+	// bytes for such writes, but only parsed frames for normal ones.
 	alteredStep int64 `state:"own"`
 }
 
@@ -40,8 +41,8 @@ func (l *log) reset(p *Params, names *Names) {
 	}
 }
 
-// newLog returns a log with a new invariant checker. It asks the checker once which kinds of events it observes, so
-// that emit can skip the others cheaply.
+// newLog returns a log with a new invariant checker. It caches which event kinds the checker observes, so that emit can
+// skip the others cheaply.
 func newLog() log {
 	l := log{checker: invariant.New()}
 	for k := range l.wanted {
@@ -50,8 +51,8 @@ func newLog() log {
 	return l
 }
 
-// begin starts an event, which the caller completes and then emits. All events share one variable, which avoids
-// allocating and copying them. So an event must be emitted before the next one begins.
+// begin starts an event for the caller to fill in and emit. All events share one variable to avoid allocation and
+// copying, so each event must be emitted before the next begins.
 func (e *env) begin(kind trace.Kind) *trace.Event {
 	v := &e.event
 	*v = trace.Event{}
@@ -63,22 +64,22 @@ func (e *env) begin(kind trace.Kind) *trace.Event {
 	return v
 }
 
-// emitDetail sends the current event to the trace function, which must be set, and to nobody else. It is for events
-// that only help a person to read a trace. They are not hashed, so a run has the same hash with and without tracing.
+// emitDetail sends the current event only to the trace function, which must be set. Use it for events that exist just
+// to make a trace easier to read. They are not hashed, so tracing does not change a run's hash.
 func (e *env) emitDetail() {
 	e.event.At = e.queue.Now()
 	e.event.Step = e.log.step
 	e.log.trace(&e.event)
 }
 
-// emit adds the current event to the hash of the run, and sends it to the invariant checker, the listeners and the
-// trace function.
+// emit adds the current event to the run's hash and sends it to the invariant checker, the listeners and the trace
+// function.
 func (e *env) emit() {
 	v := &e.event
 	l := &e.log
 	v.At = e.queue.Now()
 	v.Step = l.step
-	// Of the events that describe a frame, only FrameWritten is hashed. The others follow from hashed events.
+	// FrameWritten is the only frame event that needs hashing; the rest are derived from events already hashed.
 	if !v.Kind.OfFrame() || v.Kind == trace.FrameWritten {
 		l.hash = v.Hash(l.hash)
 	}
@@ -86,7 +87,7 @@ func (e *env) emit() {
 	if l.wanted[v.Kind] {
 		l.checker.Observe(v)
 	}
-	if v.Kind != trace.StepEnded { // no listener needs it, and it makes up a quarter of all events
+	if v.Kind != trace.StepEnded { // No listener needs StepEnded, which accounts for a quarter of all events.
 		for _, o := range l.listeners {
 			o.Observe(v)
 		}

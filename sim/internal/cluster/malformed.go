@@ -8,19 +8,18 @@ import (
 	"ticketing/model/wire03"
 )
 
-// This file has the Byzantine replies of wire 0.3 that test a client's parser, and its handling of errors and leader
-// addresses. When a node tampers with a reply, b.frame has the bytes that a correct node would send, and b.honest is
-// that frame parsed. b.forged starts as a copy of b.honest. The bytes to send are built by appending to the empty
-// buffer b.out.
+// This file implements the wire 0.3 Byzantine replies that test a client's parser and its handling of errors and leader
+// addresses. During tampering, b.frame holds the bytes a correct node would send, b.honest is their parsed form, and
+// b.forged starts as a copy of b.honest. Output is built by appending to the empty buffer b.out.
 
-// lineFeed ends a frame of wire 0.3. It can also occur in a binary field, where a careless parser takes it for the end.
+// lineFeed terminates a wire 0.3 frame. It can also appear in a binary field, where a naive parser mistakes it for the
+// terminator.
 const lineFeed = 0x0A
 
 // padding supplies the bytes for a long key, address or nonce.
 var padding = strings.Repeat("x", wire03.MaxFrame)
 
-// appendText appends a frame that carries only a text: a moved reply or a leader notice with an address, or an error
-// with a code.
+// appendText appends a text-only frame: a redirect or leader notice with an address, or an error with a code.
 func appendText(dst []byte, op wire.Op, text string) []byte {
 	return wire03.Append(dst, &wire.Message{Op: op, Text: []byte(text)})
 }
@@ -29,18 +28,18 @@ func appendKeepAlive(dst []byte) []byte {
 	return wire03.Append(dst, &wire.Message{Op: wire.OpKeepAlive})
 }
 
-// taintAndComplete prepares arbitrary bytes for sending, and returns them. It overwrites b.forged.
+// taintAndComplete prepares arbitrary bytes for sending and returns the result. It overwrites b.forged.
 //
-// Damaged bytes may still parse as replies that a correct client believes. So each such reply is tainted, together with
-// the honest one: the checkers are told of the forgery, and do not blame the client.
+// Corrupted bytes may still parse as replies that a correct client would believe. Each such reply is tainted along with
+// the honest one, so that the checkers do not blame the client.
 //
-// If the bytes end inside a frame, keep-alives are appended until that frame is complete or invalid. Otherwise the next
-// frame on the connection would complete it, and the result would be a forgery that is not tainted.
+// If the bytes end mid-frame, keep-alives are appended until the frame is complete or invalid. Otherwise the next frame
+// on the connection would complete it, producing a forgery the checkers do not know about.
 func (b *byzantine) taintAndComplete(out []byte) []byte {
 	for at := 0; at < len(out); {
 		n, err := wire03.ParseReply(out[at:], &b.forged)
 		switch {
-		case err != nil: // A client reads no further than an invalid frame.
+		case err != nil: // A client stops reading at an invalid frame.
 			return out
 		case n == 0: // The frame is incomplete.
 			out = appendKeepAlive(out)
@@ -52,14 +51,14 @@ func (b *byzantine) taintAndComplete(out []byte) []byte {
 	return out
 }
 
-// unknownOp precedes the reply with a copy whose first byte has the other case, its high bit set, or is zero.
+// unknownOp precedes the reply with a copy whose opcode has its case flipped, has its high bit set, or is zeroed.
 func (b *byzantine) unknownOp() {
 	bad := append(b.out, b.frame...)
 	bad[0] ^= oneOf(b, "byzantine.op", 0x20, 0x80, bad[0])
 	b.writeBeforeHonest(b.taintAndComplete(bad))
 }
 
-// malformed precedes the reply with a copy whose key has an invalid suffix, or that grants token 0.
+// malformed precedes the reply with a copy that has an invalid key suffix or grants token 0.
 func (b *byzantine) malformed() {
 	if b.honest.Op == wire.OpGranted && b.choose("byzantine.zero-token", 4) == 3 {
 		b.forged.Token = 0
@@ -72,7 +71,7 @@ func (b *byzantine) malformed() {
 	b.writeBeforeHonest(b.taintAndComplete(wire03.Append(b.out, &b.forged)))
 }
 
-// corrupt sends the reply with one byte changed, removed or inserted. The result often parses, as another reply.
+// corrupt sends the reply with one byte changed, removed or inserted. The result often parses as a different reply.
 func (b *byzantine) corrupt() {
 	bad := append(b.out, b.frame...)
 	at := b.choose("byzantine.position", len(bad))
@@ -89,12 +88,12 @@ func (b *byzantine) corrupt() {
 	b.write(b.taintAndComplete(bad))
 }
 
-// oversized sends a leader notice or a moved reply whose length is close to the limit for frames. Usually it is one
-// byte below the limit, at it, or one byte above, and the honest reply follows. The client's reaction then shows
-// whether it accepted the frame.
+// oversized sends a leader notice or redirect whose length is close to the frame size limit. Usually the length is
+// within one byte of the limit and the honest reply follows, so the client's reaction shows whether it accepted the
+// frame.
 //
-// A frame that is two bytes too long is cut off at the limit, and nothing follows. A client has to reject it without
-// waiting for its end.
+// Otherwise the frame is two bytes too long and is cut off at the limit, with nothing after it. The client must reject
+// it without waiting for the terminator.
 func (b *byzantine) oversized() {
 	excess := oneOf(b, "byzantine.size", -1, 0, 1, 2)
 	op := oneOf(b, "byzantine.op", wire.OpNotice, wire.OpMoved)
@@ -112,8 +111,8 @@ func (b *byzantine) truncated() {
 	b.servers.server.Close(b.conn)
 }
 
-// errorFirst precedes the reply with an error frame. Half of the time its code is slightly misspelled, which a client
-// must not take for the real code.
+// errorFirst precedes the reply with an error frame. Half the time the error code is slightly misspelled, and the
+// client must not mistake it for the real code.
 func (b *byzantine) errorFirst() {
 	code := oneOf(b, "byzantine.code", "internal", "no_leader", "not_active", "auth_failed", "NO_LEADER")
 	b.field = append(b.field[:0], code...)
@@ -128,13 +127,13 @@ func (b *byzantine) noticeFirst() {
 	b.writeBeforeHonest(appendText(b.out, wire.OpNotice, b.anyAddr()))
 }
 
-// anyAddr draws the address of a node.
+// anyAddr returns a random node's address.
 func (b *byzantine) anyAddr() string {
 	return oneOf(b, "nemesis.named-leader", b.advertisedAddrs()...)
 }
 
-// foreignLeader precedes the reply with a leader notice or a moved reply whose address the client must not adopt as
-// that of the leader. The address is unknown, only resembles a configured one, or is that of the sender itself.
+// foreignLeader precedes the reply with a leader notice or redirect whose address the client must not use as a leader
+// hint. The address is unknown, merely resembles a configured address, or points back to the sender.
 func (b *byzantine) foreignLeader() {
 	node := int(b.servers.server.Sessions[b.conn].Node)
 	own := b.advertisedAddrs()[node]
@@ -143,7 +142,7 @@ func (b *byzantine) foreignLeader() {
 	out := b.out
 	op := oneOf(b, "byzantine.op", wire.OpNotice, wire.OpMoved)
 	if op == wire.OpMoved && addr == own && b.p.Nodes > 1 {
-		// A notice first gives the client a usable address, which the moved reply must not displace.
+		// Send a usable leader hint first, to test that the redirect does not overwrite it.
 		out = appendText(out, wire.OpNotice, b.advertisedAddrs()[(node+1)%b.p.Nodes])
 	}
 	out = appendText(out, op, addr)
@@ -156,18 +155,18 @@ func (b *byzantine) oddFrameFirst() {
 	b.writeBeforeHonest(b.taintAndComplete(wire03.Append(b.out, &odd)))
 }
 
-// oddFrames lists edge cases of the wire format: frames that are just invalid, and frames that are just valid.
+// oddFrames lists wire format edge cases, both valid and invalid.
 var oddFrames = slices.Concat(invalidFrames, validFrames)
 
-// invalidFrames has frames that a client must reject.
+// invalidFrames lists frames that a client must reject.
 var invalidFrames = messages(
 	"challenge again", "granted a, token 0", "granted , token 1", "timed-out", "busy", "released", "not-found",
 	`timed-out \x20a`, `busy a\rb`, `released \x80`, `not-found \xc0\xaf`, `timed-out \xed\xa0\x80`,
 	"moved", "notice", "error", `moved n1:1\xff`, `notice n1:1\xc3`, `error no_leader\x80`,
 )
 
-// validFrames has frames that a client must be able to parse: replies that rarely match a request, and moved replies,
-// notices and errors with unusual texts. Every byte of 0x0A0A0A0A0A0A0A0A is a line feed.
+// validFrames lists unusual frames that a client must be able to parse: replies that are unlikely to match a request,
+// and redirects, notices and errors with odd text. Every byte of 0x0A0A0A0A0A0A0A0A is a line feed.
 var validFrames = messages(
 	"granted ~, token 0xFFFFFFFFFFFFFFFF, owner 0xFFFFFFFFFFFFFFFF", "granted ~, token 1, owner 0",
 	"timed-out ~, owner 0x0A0A0A0A0A0A0A0A", `busy \x00`, `timed-out \t\u2028`, "released ~, token 0",
@@ -176,7 +175,7 @@ var validFrames = messages(
 	`error \x20no_leader`, `error no_leader\r`, "error no_leader x", `error not_active\x00`,
 )
 
-// messages parses messages in the notation of wire.ParseText. The texts are constants, so it panics on an error.
+// messages parses each string with wire.ParseText. The inputs are constants, so it panics on error.
 func messages(texts ...string) []wire.Message {
 	var all []wire.Message
 	for _, text := range texts {

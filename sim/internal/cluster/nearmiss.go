@@ -9,13 +9,13 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// A near miss is a frame that is almost right. It catches a client whose comparison or decoder is careless, for example
-// one that compares only the first 8 bytes of a key, or only 32 bits of an owner.
+// A near miss is a frame that is almost correct. It catches sloppy comparison or decoding, such as comparing only the
+// first 8 bytes of a key or only 32 bits of an owner.
 
-// nearMiss precedes the honest reply with a frame that has one slightly altered field. That is an M or an L with an
-// altered address, or a copy of the reply with an altered token, owner or key.
+// nearMiss precedes the honest reply with a frame in which one field is slightly wrong: either a redirect (M) or leader
+// notice (L) with an altered address, or a copy of the reply with an altered token, owner or key.
 func (b *byzantine) nearMiss() {
-	// Each of the four fields gets a quarter of the draws. If the reply lacks a field, the next case takes its share.
+	// The four fields are equally likely. If the reply lacks the chosen field, use the next case.
 	m := &b.forged
 	switch drawn := b.choose("byzantine.missed", 8); {
 	case drawn >= 6:
@@ -32,25 +32,26 @@ func (b *byzantine) nearMiss() {
 	b.writeBeforeHonest(b.taintAndComplete(wire03.Append(b.out, m)))
 }
 
-// nearNumber draws a number that resembles the owner or token n. It is either a neighbor, which often belongs to
-// another request, or a number that a careless comparison or decoder takes for n.
+// nearNumber returns a random number that is easily confused with n, an owner or token. The result is either adjacent
+// to n, and so often belongs to another request, or a value that sloppy comparison or decoding would mistake for n.
 func (b *byzantine) nearNumber(n uint64) uint64 {
 	switch b.choose("byzantine.number", 6) {
 	case 0:
 		return n + 1
 	case 1:
 		return n - 1
-	case 2: // This is n in the wrong byte order.
+	case 2: // wrong byte order
 		return bits.ReverseBytes64(n)
 	case 3: // The highest byte is usually 0, so this puts a line feed at the start of the field on the wire.
 		return n ^ lineFeed<<56
 	}
-	// One bit is flipped, mostly at the edge of a narrower integer type.
+	// Flip one bit, usually at the boundary of a narrower integer type.
 	return n ^ 1<<oneOf(b, "byzantine.bit", 1, 8, 16, 31, 32, 48, 63)
 }
 
-// appendNear appends a slight mutation of word, which must not be empty. It is shortened, extended or rotated, or has
-// one byte changed at a position where a careless comparison might stop. The comments show what becomes of "abc".
+// appendNear appends a slightly mutated copy of word, which must not be empty. The copy is shortened, extended or
+// rotated, or has one byte changed at a position where a sloppy comparison might stop. The comments below show the
+// results for "abc".
 func (b *byzantine) appendNear(dst, word []byte) []byte {
 	last := len(word) - 1
 	if last > 0 && b.chance("byzantine.cut", choice.ProbOne/8) { // "a" or "ab"
@@ -79,12 +80,12 @@ func (b *byzantine) appendNear(dst, word []byte) []byte {
 	}
 }
 
-// skipToken advances the server's counter to a forged token, so that the server does not grant that token later.
-// Otherwise a client could release the forged grant, get the reply N, and then see the token held after all, which
-// would break the assumption that an N is final (a-final).
+// skipToken advances the server's counter to a forged token so that the server never grants it. Otherwise the client
+// could release the forged grant, receive N (not found), and later see the same token granted, violating the assumption
+// that N is final (a-final).
 //
-// A very high token is skipped only if it is close ahead and leaves room for more grants. To skip any other could
-// overflow the counter, and a run is unlikely to reach it anyway.
+// A very large token is skipped only if it is just ahead of the counter and well below the maximum. Jumping to other
+// large tokens could overflow the counter, and the run is unlikely to reach them anyway.
 func (b *byzantine) skipToken(token uint64) {
 	const (
 		veryHigh = 1 << 62
@@ -102,8 +103,8 @@ func (b *byzantine) skipToken(token uint64) {
 	}
 }
 
-// longKey precedes the honest reply with a copy whose key has the maximum length, or one byte less or more. The key may
-// consist of characters that take two bytes in UTF-8, which catches a client that counts characters instead of bytes.
+// longKey precedes the honest reply with a copy whose key length is within one byte of the limit. The key may use
+// two-byte UTF-8 characters, to catch clients that count characters instead of bytes.
 func (b *byzantine) longKey() {
 	size := wire03.MaxKey - 1 + b.choose("byzantine.size", 3)
 	twoBytes := oneOf(b, "byzantine.letters", "xx", "é")

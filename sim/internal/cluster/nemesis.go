@@ -9,11 +9,11 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// nemesis divides a run into bursts of faults and healthy periods. A burst lasts for a time. A healthy period lasts
-// until a number of locks have been granted, so that the clients get work done however slow the cluster is.
+// nemesis divides a run into alternating fault bursts and healthy periods. Bursts are measured in time, but healthy
+// periods are measured in granted locks, so the clients make progress no matter how slow the cluster is.
 //
-// During a burst the nemesis also takes turns of its own, up to NemesisParams.Budget. In each it may inject faults that
-// strike a whole process or connection, such as crashes and partitions.
+// During a burst, the nemesis takes up to NemesisParams.Budget turns. On each turn it may inject faults that affect a
+// whole process or connection, such as crashes and partitions.
 type nemesis struct {
 	component `state:"own"`
 	net       *network.Net `state:"own"`
@@ -24,17 +24,17 @@ type nemesis struct {
 	nemesisState
 }
 
-// nemesisState is the part of the nemesis that changes during a run. It is copied by assignment, and is zero when a run
-// begins. Each fault that lasts has a type and a file of its own.
+// nemesisState is the nemesis's mutable state. It is zeroed at the start of a run and can be copied by assignment. Each
+// long-lived fault has its own type, defined in a separate file.
 type nemesisState struct {
-	grantsToBurst int // how many more grants the healthy period lasts, or 0 if no grant will begin a burst
+	grantsToBurst int // grants remaining until the next burst, or 0 if not counting down
 	turnsLeft     int // how many more turns the nemesis may take in this burst
 	crash         crash
 	partition     partition
 	pause         pause
 }
 
-// encode appends the state of the nemesis for the model checker.
+// encode appends the nemesis's state for the model checker.
 func (n *nemesisState) encode(e *encoder) {
 	e.Uint(uint64(n.grantsToBurst), uint64(n.turnsLeft))
 	n.crash.encode(e)
@@ -42,7 +42,7 @@ func (n *nemesisState) encode(e *encoder) {
 	n.pause.encode(e)
 }
 
-// start decides whether a run begins with a burst or with a healthy period. A scope is a single burst that never ends.
+// start begins the run with either a fault burst or a healthy period. A model checker scope is one endless burst.
 func (n *nemesis) start() {
 	p := &n.p.Nemesis
 	if n.p.IsScope() {
@@ -62,27 +62,27 @@ func (n *nemesis) start() {
 	case p.BurstFirst || n.choose("nemesis.first-burst", 5) == 0:
 		n.beginBurst()
 	default:
-		// The first healthy period is limited to a small part of the run, or a short run could end before any fault.
+		// Cap the first healthy period so that a short run does not end before its first fault.
 		n.grantsToBurst = min(n.drawHealthyGrants(), 1+n.p.Ops/16)
 	}
 }
 
-// drawHealthyGrants draws for how many grants a healthy period lasts: all, a half, a quarter or an eighth of CalmMax,
-// and at least one.
+// drawHealthyGrants returns a random length for a healthy period, in grants: CalmMax divided by 1, 2, 4 or 8, but at
+// least 1.
 func (n *nemesis) drawHealthyGrants() int {
 	return max(1, n.p.Nemesis.CalmMax>>n.choose("nemesis.calm", 4))
 }
 
-// countGrant is called for each grant that a caller receives. It counts down the healthy period, and begins the next
-// burst when that is over.
+// countGrant is called whenever a caller receives a grant. It counts down the healthy period and starts the next burst
+// when the count reaches zero.
 func (n *nemesis) countGrant() {
 	if n.grantsToBurst == 0 {
 		return
 	}
-	if n.workload.rest.begun { // The callers are about to pause for long, so a burst would find no calls to strike.
+	if n.workload.rest.begun { // The callers are going idle, so a burst would have no calls to disrupt.
 		return
 	}
-	if n.p.Recovery && n.opsLeft == 0 { // The recovery phase may have begun, and no burst may disturb it.
+	if n.p.Recovery && n.opsLeft == 0 { // The recovery phase may have started, and it must be free of bursts.
 		return
 	}
 
@@ -92,21 +92,20 @@ func (n *nemesis) countGrant() {
 	}
 }
 
-// beginBurst turns the faults on, in the cluster and in the network. It schedules the first turn of the nemesis and the
-// end of the burst.
+// beginBurst enables cluster and network faults, and schedules the first nemesis turn and the end of the burst.
 func (n *nemesis) beginBurst() {
 	n.begin(trace.FaultsBegan)
 	n.emit()
 
 	n.healthy = false
-	n.net.Resume() // The network resumes its faults.
+	n.net.Resume() // Re-enable network faults.
 	n.turnsLeft = n.p.Nemesis.Budget
 	n.armNextTurn()
 	n.arm(n.firstSlot[endOfBurst], n.p.Nemesis.Burst)
 	n.expectWorkUntil(n.burstEnd())
 }
 
-// burstEnd returns the latest time at which the current burst can end. In a healthy period it returns the present time.
+// burstEnd returns the latest time the current burst can end, or the current time if no burst is in progress.
 func (n *nemesis) burstEnd() clock.Time {
 	if n.healthy {
 		return n.queue.Now()
@@ -115,7 +114,7 @@ func (n *nemesis) burstEnd() clock.Time {
 	return latest
 }
 
-// armNextTurn schedules the next turn of the nemesis, if it has any left in this burst.
+// armNextTurn schedules the nemesis's next turn, if it has any left in this burst.
 func (n *nemesis) armNextTurn() {
 	if n.turnsLeft == 0 {
 		n.queue.Clear(n.firstSlot[nemesisTurn])
@@ -124,8 +123,8 @@ func (n *nemesis) armNextTurn() {
 	n.arm(n.firstSlot[nemesisTurn], n.p.Nemesis.Every)
 }
 
-// turnFaults has the faults that the nemesis draws in each turn, in the order of the draws. Each function picks a
-// target, and injects its fault if there is one.
+// turnFaults lists the faults the nemesis considers on each turn, in order. Each try function injects its fault if it
+// finds a suitable target.
 var turnFaults = [...]struct {
 	fault fault.Fault
 	try   func(*nemesis)
@@ -145,9 +144,9 @@ var turnFaults = [...]struct {
 	{fault.LeaseEndsEarly, func(n *nemesis) { n.servers.jumpLeaderClock() }},
 }
 
-// act takes one turn of the nemesis. It draws each of the turnFaults once, and tries to inject those that strike.
+// act runs one nemesis turn, giving each fault in turnFaults one chance to occur.
 func (n *nemesis) act() {
-	if n.healthy { // The only turn outside a burst is the one at NemesisParams.OnceAt.
+	if n.healthy { // This must be the turn scheduled for NemesisParams.OnceAt, which starts the burst.
 		n.beginBurst()
 		return
 	}
@@ -161,8 +160,8 @@ func (n *nemesis) act() {
 	n.armNextTurn()
 }
 
-// stepDown deposes the leader, if there is one, and calls an election. Half of the time the old leader learns of that
-// at once, unless it is paused. Otherwise it goes on accepting requests until it tries to commit one.
+// stepDown deposes the leader, if any, and schedules an election. Half the time, the old leader finds out immediately
+// (unless it is paused). Otherwise it keeps accepting requests until it tries to commit one.
 func (n *nemesis) stepDown() {
 	old := n.servers.server.Leader
 	if old < 0 {
@@ -177,15 +176,15 @@ func (n *nemesis) stepDown() {
 	}
 }
 
-// anyNode draws the node that a fault strikes.
+// anyNode picks a random node as a fault target.
 func (n *nemesis) anyNode() int16 {
 	return int16(n.choose("nemesis.target", n.p.Nodes))
 }
 
-// anyClient draws the client that a fault strikes.
+// anyClient picks a random client as a fault target.
 func (n *nemesis) anyClient() int { return n.choose("nemesis.target", n.p.Clients) }
 
-// resetConn draws one of the connections that a node has open, if there are any, and resets it.
+// resetConn resets a random connection that is open on the server side, if there is one.
 func (n *nemesis) resetConn() {
 	sessions := n.servers.server.Sessions
 	c := n.chooseWhere("nemesis.target", len(sessions), func(c int) bool { return sessions[c].Open })
@@ -195,8 +194,9 @@ func (n *nemesis) resetConn() {
 	}
 }
 
-// sendWrongNotice makes a node send its clients an L that names an arbitrary node as the leader. One time in three
-// it names a stranger instead, except in a scope, and on wire 0.4, which has no addresses in its frames.
+// sendWrongNotice makes a node send its clients a leader notice (L) naming an arbitrary node. A third of the time the
+// notice names an address outside the cluster instead, except in model checker scopes and on wire 0.4, whose frames
+// carry no addresses.
 func (n *nemesis) sendWrongNotice() {
 	node := n.anyNode()
 	n.injectAt(fault.WrongNotice, atNode(node))
@@ -207,8 +207,8 @@ func (n *nemesis) sendWrongNotice() {
 	n.servers.sendNotices(node, int16(n.choose("nemesis.named-leader", n.p.Nodes)))
 }
 
-// sendUnsolicited may make a node send a reply that nobody has asked for. It tosses a coin for each connection that has
-// completed its handshake with a node that is not paused, and uses the first that wins.
+// sendUnsolicited may make a node send an unsolicited reply. It flips a coin for each authenticated connection to an
+// unpaused node and uses the first connection that wins the flip.
 func (n *nemesis) sendUnsolicited() {
 	for c := range n.servers.server.Sessions {
 		session := &n.servers.server.Sessions[c]
@@ -222,8 +222,8 @@ func (n *nemesis) sendUnsolicited() {
 	}
 }
 
-// closeClient draws a client and closes it, even if it has requests in flight. It does so only near the end of the
-// workload, and not to a client that is paused or is being closed already.
+// closeClient closes a random client, even one with requests in flight. It acts only near the end of the workload, and
+// does nothing if the client is paused or already closing.
 func (n *nemesis) closeClient() {
 	c := n.anyClient()
 	if !n.workload.mayClose() || n.clients.all[c].closing || n.clientPaused(c) {
@@ -236,14 +236,14 @@ func (n *nemesis) closeClient() {
 var clockJumps = [...]clock.Time{10 * clock.Millisecond, clock.Second, 60 * clock.Second, -10 * clock.Millisecond,
 	-clock.Second, -5 * clock.Second}
 
-// jumpClock draws a client and makes its clock jump forward or back. With the fault WallClockJump, only its time of day
+// jumpClock makes a random client's clock jump forward or backward. Under the WallClockJump fault, only the wall clock
 // jumps.
 func (n *nemesis) jumpClock() {
 	c := n.anyClient()
 	by := clockJumps[n.withStream(choice.Clocks).choose("nemesis.clock-jump-by", len(clockJumps))]
 
-	// The cluster does not keep the time of day, but tells the client of the jump in a step. So the client must be able
-	// to take one.
+	// The cluster does not track wall-clock time. It passes the jump to the client as an input, so the client must be
+	// running.
 	running := !n.clientPaused(c) && !n.clients.all[c].closed
 	if running && n.draws(fault.WallClockJump) {
 		n.jumpWallClock(c, by)
@@ -253,7 +253,7 @@ func (n *nemesis) jumpClock() {
 	n.clients.jumpClock(c, by)
 }
 
-// jumpWallClock moves the time of day of client c by the given amount, and leaves its monotonic clock alone.
+// jumpWallClock shifts client c's wall clock by the given amount without changing its monotonic clock.
 func (n *nemesis) jumpWallClock(c int, by clock.Time) {
 	n.clients.begin(trace.FaultInjected, c).Jump = by
 	n.inject(fault.WallClockJump)
@@ -262,8 +262,8 @@ func (n *nemesis) jumpWallClock(c int, by clock.Time) {
 	n.clients.step(c)
 }
 
-// endBurst turns the faults off and begins a healthy period. It ends the pause and the partition, restarts the crashed
-// node, and sees to it that there is a leader. Nodes that have broken for good stay broken.
+// endBurst disables faults and starts a healthy period. It ends any pause or partition, restarts any crashed node, and
+// ensures that there is a leader. Permanently broken nodes stay broken.
 func (n *nemesis) endBurst() {
 	n.healthy = true
 	if n.p.Nemesis.OnceAt == 0 {

@@ -5,13 +5,13 @@ import (
 	"ticketing/model/fault"
 )
 
-// maybeRepeatOldGrant may follow a grant on connection c with a copy of an earlier grant that a caller of the same
-// client still holds. The copy matches no request. A client that releases such grants must recognize this one, or it
-// frees the lock under its holder and a second caller gets it.
+// maybeRepeatOldGrant may follow a grant on connection c with a duplicate of an earlier grant that one of the client's
+// callers still holds. The duplicate matches no request. A client that releases unmatched grants must recognize that
+// this one is in use; otherwise it frees the lock out from under its holder, and a second caller can acquire it.
 //
-// The copy comes right after a new grant because a client may track only a bounded number of held grants, and a new
-// grant is what makes it forget an old one. The copy says nothing false. So unlike a forgery it is not tainted, and the
-// checkers hold the client to all its guarantees.
+// The duplicate is sent right after a new grant because a client may track only a limited number of held grants, and a
+// new grant can evict an old one. Unlike a forgery, the duplicate is accurate, so it is not tainted and the checkers
+// still enforce all of the client's guarantees.
 func (b *byzantine) maybeRepeatOldGrant(c int32) {
 	s := b.servers
 	if s.rate(fault.ByzantineOldGrant) == 0 || !s.server.Sessions[c].Open {
@@ -24,8 +24,12 @@ func (b *byzantine) maybeRepeatOldGrant(c int32) {
 		return
 	}
 
-	// A client that runs out of room usually forgets its oldest grant. If it keeps a bound on the tokens that it has
-	// forgotten, the newest grant is the first that a wrong bound leaves out. Other bugs lose track of any grant.
+	// Each choice targets a different bug:
+	//
+	//   - The oldest grant is usually the one a client evicts when its table is full.
+	//   - If the client tracks an upper bound on evicted tokens, the newest grant is the first that a wrong bound
+	//     misses.
+	//   - A random grant covers other ways of losing track.
 	holder := oldest
 	switch b.choose("byzantine.any-old-grant", 3) {
 	case 1:
@@ -40,8 +44,8 @@ func (b *byzantine) maybeRepeatOldGrant(c int32) {
 	b.field = append(b.field[:0], b.p.Keys[key]...)
 	b.forged = wire.Message{Op: wire.OpGranted, Key: b.field, Owner: lock.Owner, Token: lock.Token}
 	if s.p.Server.Wire04 {
-		// On wire 0.4 a reply names only the ID of its request. So a grant can be repeated only on the connection of
-		// its acquire, and only until the client uses that ID again.
+		// A wire 0.4 reply identifies its request only by ID, so a grant can be duplicated only on its original
+		// connection, and only until the client reuses the ID.
 		b.forged.ID = s.idOfAcquire(dialer, lock.Owner)
 		if b.forged.ID == 0 {
 			return
@@ -52,15 +56,15 @@ func (b *byzantine) maybeRepeatOldGrant(c int32) {
 	b.write(s.server.Append(b.out, &b.forged))
 }
 
-// callerHoldsLock reports whether caller k of a client holds a lock, as both it and the server see it.
+// callerHoldsLock reports whether both the server and the client's caller k believe that the caller holds a lock.
 func (s *servers) callerHoldsLock(client, k int) bool {
 	v := s.clients.workload.of(client, k)
 	l := &s.server.Locks[v.key]
 	return v.state == holding && l.Held && l.Token == v.token
 }
 
-// extremeHolders returns the callers of a client that hold the locks with the lowest and the highest token. Both are -1
-// if no caller holds a lock.
+// extremeHolders returns the indices of the client's callers that hold the lowest and highest tokens. Both are -1 if no
+// caller holds a lock.
 func (s *servers) extremeHolders(client int) (oldest, newest int) {
 	token := func(k int) uint64 { return s.clients.workload.of(client, k).token }
 	oldest, newest = -1, -1
@@ -78,8 +82,8 @@ func (s *servers) extremeHolders(client int) (oldest, newest int) {
 	return oldest, newest
 }
 
-// idOfAcquire returns the ID of the acquire with an owner on a connection of wire 0.4. It returns 0 if there is none,
-// or if the client has used the ID again since.
+// idOfAcquire returns the wire 0.4 request ID of the acquire with the given owner on conn. It returns 0 if there is no
+// such acquire or the client has since reused the ID.
 func (s *servers) idOfAcquire(conn dialer, owner uint64) uint64 {
 	for _, r := range s.requests {
 		if r.at.dialer == conn && r.Owner == owner && s.requestOf(conn, r.ID).Owner == owner {

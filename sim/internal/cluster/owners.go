@@ -5,20 +5,20 @@ import (
 	"ticketing/model/trace"
 )
 
-// An ownerTable records which client wrote each owner, and for which acquire. It never interprets an owner.
+// An ownerTable maps each owner ID to the client and acquire that used it. It treats owner IDs as opaque.
 //
-// The table is not part of the state encoding: clients use distinct owners, and the operation of a pending acquire is
-// in the state of the client.
+// The table is left out of the state encoding because it is redundant: clients use distinct owners, and each client's
+// state already identifies its pending acquires.
 type ownerTable map[uint64]ownerEntry
 
 type ownerEntry struct {
 	client int16
-	op     trace.OpID // the acquire for which the owner was last written
+	op     trace.OpID // the most recent acquire to use this owner
 }
 
-// lookUp returns the entry for an owner that occurs in an event of the given client. If no client has written the
-// owner, it is attributed to that client. A forged reply can name an owner that the client is only about to write, and
-// the events of the reply and of the later request must then agree.
+// lookUp returns the entry for an owner seen in one of the given client's events. An unknown owner is attributed to
+// that client, because a forged reply can contain an owner the client is about to use, and the events for the reply and
+// the later request must agree.
 func (t ownerTable) lookUp(owner uint64, client int16) ownerEntry {
 	if entry, written := t[owner]; written {
 		return entry
@@ -26,22 +26,22 @@ func (t ownerTable) lookUp(owner uint64, client int16) ownerEntry {
 	return ownerEntry{client: client}
 }
 
-// describeOwner sets the Owner of e to the given number and the client that has written it.
+// describeOwner sets e.Owner to the given owner ID and the client that used it.
 func (t ownerTable) describeOwner(e *trace.Event, owner uint64) {
 	e.Owner = trace.Owner{Client: t.lookUp(owner, e.Client).client, N: owner}
 }
 
-// describeAcquire sets the Owner of e to the given number and the client that has written it. It also sets the Op of e
-// to the acquire for which the owner was last written, or to 0 if there is none.
+// describeAcquire is like describeOwner but also sets e.Op to the most recent acquire that used the owner, or 0 if
+// there is none.
 func (t ownerTable) describeAcquire(e *trace.Event, owner uint64) {
 	entry := t.lookUp(owner, e.Client)
 	e.Owner = trace.Owner{Client: entry.client, N: owner}
 	e.Op = entry.op
 }
 
-// ownerBase returns the number from which the current incarnation of client c counts its owners; see
-// adapter.Setup.OwnerBase. The bases are a power of ten apart, which exceeds the number of acquires in the run. So all
-// owners are distinct and easy to read: in a short run, client 0 uses 1, 2, 3 and client 1 uses 101, 102, 103.
+// ownerBase returns the starting value for the owner IDs of client c's current process; see adapter.Setup.OwnerBase.
+// Bases are spaced by a power of ten larger than the number of acquires in the run, which keeps owners unique and easy
+// to read. For example, in a short run, client 0 uses 1, 2, 3 and client 1 uses 101, 102, 103.
 func (e *env) ownerBase(c int) uint64 {
 	maxAcquires := uint64(e.p.Ops + e.p.Callers*(e.p.Rounds+1) + e.p.recoveryAcquires())
 	stride := uint64(100)
@@ -51,9 +51,9 @@ func (e *env) ownerBase(c int) uint64 {
 	return e.p.OwnerBase + stride*uint64(c+e.p.Clients*int(e.incarnations[c]))
 }
 
-// recordOwner records the owner of the acquire m, which client c is writing, and the call that it belongs to.
+// recordOwner records the owner of client c's outgoing acquire m and the call it belongs to.
 func (cs *clients) recordOwner(c int16, m *wire.Message) {
-	// A Byzantine node uses the first and the latest owner to forge grants that the client takes for its own.
+	// Byzantine nodes use the first and latest owners to forge grants that the client will mistake for its own.
 	cl := &cs.all[c]
 	if !cl.hasOwners {
 		cl.hasOwners = true
@@ -66,8 +66,9 @@ func (cs *clients) recordOwner(c int16, m *wire.Message) {
 	cs.workload.noteWritten(int(c), op)
 }
 
-// callOfAcquire returns the call for which client c is writing the acquire m, or 0 if there is none. It asks the client
-// if that can tell. Otherwise it looks for the open call with the key and lease of m, which the workload keeps unique.
+// callOfAcquire returns the call that client c's acquire request m belongs to, or 0 if there is none. It asks the
+// client if the client implements adapter.Attributor. Otherwise it finds the pending call by m's (key, lease) pair,
+// which the workload keeps unique.
 func (cs *clients) callOfAcquire(c int16, m *wire.Message) trace.OpID {
 	attributor := cs.all[c].process.attributor
 	if attributor == nil {

@@ -9,8 +9,8 @@ import (
 	"ticketing/sim/engine/server"
 )
 
-// maxCallers is the most callers of one client. Reset enforces it, like the bounds in package trace. They keep tables
-// small and indices within the fields of an event.
+// maxCallers is the maximum number of callers per client. Reset enforces it along with the limits in package trace. The
+// limits keep tables small and ensure that indices fit in an event's fields.
 const maxCallers = 2048
 
 // A Window is the inclusive range from which a delay is drawn.
@@ -22,52 +22,52 @@ type Params struct {
 
 	Nodes   int
 	Clients int
-	Callers int      // callers per client; a recovery phase adds some of its own
-	Ops     int      // the callers start no further acquire once they have made this many acquires and releases
-	Rounds  int      // if positive, the run is a scope, in which each caller makes this many acquires; Ops is then 0
-	Keys    []string // the names of the locks
+	Callers int      // callers per client, not counting extra callers for the recovery phase
+	Ops     int      // total number of acquires and releases after which callers stop acquiring
+	Rounds  int      // acquires per caller in a model checker scope, or 0; if positive, Ops is 0
+	Keys    []string // lock names
 	Names   *Names   // nil selects short names
 	Aliases bool     // use all of Names.Addrs, giving each node several addresses
-	OpShift int      // by how many bits a client shifts its operation IDs, to test large ones: 0 to 47
+	OpShift int      // shift operation IDs by this many bits (0 to 47) to test large IDs
 
-	FirstCall bool // the run has only one acquire, of a free lock
-	Recovery  bool // the run ends with a recovery phase, for which the last keys are reserved, one for each client
-	NoExpiry  bool // that phase leaves no lock to expire, because the user has turned that fault off
-	Crowd     int  // how many calls a client gets at once in that phase; at least 1 if there is one
+	FirstCall bool // limit the run to a single acquire of a free lock
+	Recovery  bool // end the run with a recovery phase, which reserves one key per client at the end of Keys
+	NoExpiry  bool // do not let locks expire in the recovery phase, because the user disabled lease expiry
+	Crowd     int  // peak concurrent calls per client in the recovery phase; at least 1 if Recovery is set
 
 	Rates   Rates   // how likely each fault is
-	Budgets Budgets // how often each fault may strike in the whole run
+	Budgets Budgets // maximum number of times each fault is injected per run
 
-	Net network.Options // the cluster sets Hosts
+	Net network.Options // Hosts is filled in by Reset
 
-	Traits    trace.Traits   // what the clients declare about themselves, with the defaults
+	Traits    trace.Traits   // the clients' declared traits, with defaults applied
 	Tuning    any            // the timeouts and table sizes for this module's client; see adapter.Setup
 	Policy    *demux.Options // see invariant.Config
-	OwnerBase uint64         // where the clients begin to count their owners; each adds its own multiple of 100
-	Entropy   uint64         // the seeds of the clients are derived from it
+	OwnerBase uint64         // starting value for owner IDs; each client adds a different multiple of 100
+	Entropy   uint64         // used to derive the clients' random seeds
 
 	DriftPPM  int64      // maximum drift of a node's clock, in parts per million
 	ClientPPM int64      // maximum drift of a client's clock, in parts per million
-	TimerLag  clock.Time // maximum lateness of a client's timer
+	TimerLag  clock.Time // how late a client's timer may fire
 	Uptime    clock.Time // minimum initial reading of a client's clock
-	Instants  int        // number of distinct delays per Window; 0 selects the default of package clock
+	Instants  int        // number of distinct delays per Window; 0 selects package clock's default
 
 	Workload WorkloadParams
 	Server   ServerParams
 	Nemesis  NemesisParams
 
-	QuiescentIn  clock.Time // work that remains this long after the latest acquire and burst is a liveness violation
-	LastCallAt   clock.Time // if positive, the callers start no acquire after this time, whatever is left of Ops
-	LastCallStep int64      // if positive, the callers start no acquire after this step, whatever is left of Ops
-	StepsMax     int64      // a run that takes more steps has the verdict unknown
+	QuiescentIn  clock.Time // work still pending this long after the last acquire and burst violates liveness
+	LastCallAt   clock.Time // if positive, callers stop acquiring after this time, regardless of Ops
+	LastCallStep int64      // if positive, callers stop acquiring after this step, regardless of Ops
+	StepsMax     int64      // step limit; a run that exceeds it gets the verdict "unknown"
 }
 
-// IsScope reports whether the run is a scope, that is, meant for exhaustive model checking. Such a run makes no draw
-// that would only add states. It has no healthy periods either, so the faults are limited only by Budgets and by the
-// number of turns of the nemesis.
+// IsScope reports whether p describes a scope: a small configuration meant for exhaustive model checking. A scope skips
+// random draws that would only enlarge the state space. It also has no healthy periods, so faults are limited only by
+// Budgets and the number of nemesis turns.
 func (p *Params) IsScope() bool { return p.Rounds > 0 }
 
-// Header describes the run that p configures, without its Parameters. It shares the keys of p.
+// Header returns the run's trace header, leaving the Parameters field unset. The header's Keys slice aliases p.Keys.
 func (p *Params) Header() trace.Header {
 	return trace.Header{
 		Nodes: p.Nodes, Clients: p.Clients, Callers: p.allCallers(), Keys: p.Keys, DriftPPM: p.DriftPPM,
@@ -78,66 +78,66 @@ func (p *Params) Header() trace.Header {
 // WorkloadParams configures the callers.
 type WorkloadParams struct {
 	Think    Window // delay before each acquire
-	Retry    Window // replaces Think after a failed acquire; it doubles with each that was not sent, up to five times
+	Retry    Window // replaces Think after a failed acquire; doubles with each unsent acquire, up to five times
 	Hold     Window // delay between grant and release
-	CancelIn Window // delay between a call and its cancellation or repetition
-	CloseIn  Window // if it is not zero, it replaces Think before a client is closed at the end of its work
-	WaitsMax uint32 `unit:"ms"` // the longest wait of an acquire; each asks for all, an eighth or none of it
-	WaitsMin uint32 `unit:"ms"` // the shortest wait of an acquire; a shorter one is raised to it
+	CancelIn Window // delay before a call is cancelled or repeated
+	CloseIn  Window // delay before closing a client whose work is done; zero means use Think
+	WaitsMax uint32 `unit:"ms"` // maximum wait; each acquire requests WaitsMax, WaitsMax/8 or 0
+	WaitsMin uint32 `unit:"ms"` // minimum wait; shorter waits are raised to this value
 	LeaseMin uint32 `unit:"ms"`
 	LeaseMax uint32 `unit:"ms"`
 
-	// Deadline is the time from an acquire to its deadline, for the acquires that get one. If it is negative, the
-	// deadline has passed before the call. It must not be 0, which in a trace means that there is no deadline.
+	// Deadline is the timeout for acquires that have a deadline, measured from the start of the call. A negative value
+	// means the deadline has already passed. Deadline must not be 0, because traces use 0 for "no deadline".
 	Deadline clock.Time
 
-	// WaitWithDeadline is the shortest wait of an acquire that gets a deadline. A caller who wants to wait until its
-	// deadline asks for far more than that, and leaves it to the client to shorten the wait.
+	// WaitWithDeadline is the minimum wait for acquires that have a deadline. It models callers that request a very
+	// long wait and rely on the client to shorten it to fit the deadline.
 	WaitWithDeadline uint32 `unit:"ms"`
 
-	// JoinsMax is the most releases that a caller starts while an earlier release of the same grant is open. It is from
-	// 1 to trace.JoinsMax.
+	// JoinsMax is the maximum number of extra releases a caller starts while a release of the same grant is still in
+	// progress. It must be between 1 and trace.JoinsMax.
 	JoinsMax int
 
-	// Tags gives each acquire a unique tag even if the client can say which call a frame belongs to. Tags make some
-	// leases longer, so a scenario that compares clients sets this to give all of them the same leases.
+	// Tags gives each acquire a unique (key, lease) pair, even if the client can match frames to calls without one.
+	// Tagging lengthens some leases, so scenarios that compare clients set Tags to give every client the same leases.
 	Tags bool
 }
 
 // ServerParams configures the lock server.
 type ServerParams struct {
-	server.Options // the cluster sets the wire, the names, the table sizes, WaitRestart and DriftPPM
+	server.Options // Reset fills in the wire format, names, table sizes, WaitRestart and DriftPPM
 
-	Work        Window     // delay between two commits of a node
+	Work        Window     // delay between a node's commits
 	Election    Window     // duration of an election
-	TimerLag    clock.Time // maximum lateness of the leader's timer
+	TimerLag    clock.Time // how late the leader's timer may fire
 	TokenGapMax int        // maximum number of tokens skipped at random before a grant
 	TokenStep   uint64     // number of tokens always skipped before a grant
 
 	HoldReply      Window     // how long a node holds back a reply
-	ChallengeDelay Window     // how late a late challenge is
-	Admission      clock.Time // how long the leader takes to send its challenge, if it is slow to admit clients
-	SlowWork       clock.Time // how long a slow node takes over a commit; if 0, it is drawn each time one slows down
-	BrokenNodes    int        // number of followers that are broken from the start; they must be a minority
+	ChallengeDelay Window     // delay added by the LateChallenge fault
+	Admission      clock.Time // how long the leader delays its challenge under the SlowAdmission fault
+	SlowWork       clock.Time // time per commit on a slow node; if 0, chosen at random for each slowdown
+	BrokenNodes    int        // number of followers broken from the start; must be a minority of the nodes
 
-	// These two select how a Byzantine node of wire 0.3 tampers with its replies.
-	GrantsOnly bool // it tampers only with grants, by changing the token or giving it to two acquires
-	NearMisses bool // it also sends frames that are almost right, such as one with a byte added, removed or changed
+	// GrantsOnly and NearMisses control how a Byzantine node tampers with replies on wire 0.3.
+	GrantsOnly bool // tamper only with grants, by changing the token or giving it to two acquires
+	NearMisses bool // also send almost-correct frames, for example with one byte added, removed or changed
 }
 
-// NemesisParams configures the bursts in which most faults come, and the turns of the nemesis within them.
+// NemesisParams configures fault bursts and how often the nemesis acts during them. Most faults occur only in bursts.
 type NemesisParams struct {
-	Burst   Window // duration of a burst; if it is zero, there are none
-	CalmMax int    // the longest healthy period between two bursts, counted in grants rather than in time
+	Burst   Window // duration of a burst; zero disables bursts
+	CalmMax int    // maximum length of the healthy period between bursts, measured in grants
 
-	// BurstFirst makes the run begin with a burst. Otherwise only one run in five does.
+	// BurstFirst forces the run to start with a fault burst. By default, one run in five does.
 	BurstFirst bool
 
-	// OnceAt, if positive, is when the only burst begins, whatever the client has done by then. No fault strikes
-	// outside that burst, and CalmMax is ignored.
+	// OnceAt, if positive, schedules a single burst at this time, regardless of the client's progress. No faults are
+	// injected outside that burst, and CalmMax is ignored.
 	OnceAt clock.Time
 
-	Budget  int    // the most turns that the nemesis takes in one burst
+	Budget  int    // maximum number of nemesis turns per burst
 	Every   Window // delay between turns
 	Restart Window // downtime of a crashed node
 	Pause   Window // duration of a pause

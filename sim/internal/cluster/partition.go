@@ -6,13 +6,13 @@ import (
 	"ticketing/network"
 )
 
-// A partition holds back the traffic in one direction between a client and a node. The zero value is no partition.
+// A partition blocks traffic in one direction between a client and a node. The zero value means no partition.
 type partition struct {
 	active   bool
 	from, to network.Host
 }
 
-// encode appends the state of the partition, for the model checker.
+// encode appends the partition's state for the model checker.
 func (p *partition) encode(e *encoder) {
 	e.Bool(p.active)
 	if p.active {
@@ -20,8 +20,7 @@ func (p *partition) encode(e *encoder) {
 	}
 }
 
-// togglePartition ends the current partition, if there is one. Otherwise it starts one, for which it draws the node,
-// the client and the direction.
+// togglePartition ends the current partition, if any. Otherwise it starts one with a random node, client and direction.
 func (n *nemesis) togglePartition() {
 	if n.partition.active {
 		n.endPartition()
@@ -39,7 +38,7 @@ func (n *nemesis) togglePartition() {
 	n.tracePartition(trace.PartitionBegan)
 }
 
-// endPartition ends the current partition, if there is one, so that the traffic flows again.
+// endPartition ends the current partition, if any, and lets traffic flow again.
 func (n *nemesis) endPartition() {
 	if n.partition.active {
 		n.net.Partition(&n.queue, n.partition.from, n.partition.to, false)
@@ -48,14 +47,14 @@ func (n *nemesis) endPartition() {
 	}
 }
 
-// tracePartition emits an event of the given kind that says whom the partition separates, if tracing is on.
+// tracePartition emits an event of the given kind identifying the partitioned client and node, if tracing is enabled.
 func (n *nemesis) tracePartition(kind trace.Kind) {
 	if n.log.trace == nil {
 		return
 	}
 	p := &n.partition
 	v := n.begin(kind)
-	v.Node = int16(min(p.from, p.to)) // The hosts of the nodes come first.
+	v.Node = int16(min(p.from, p.to)) // Nodes have lower host numbers than clients.
 	v.Client = int16(max(p.from, p.to) - n.clientHost(0))
 	v.ToNode = p.from > p.to
 	n.emitDetail()

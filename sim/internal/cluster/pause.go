@@ -8,8 +8,8 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// A pause suspends one process at a time, as garbage collection or a frozen virtual machine would. The timers and input
-// of the process wait until it resumes. The zero value is no pause.
+// A pause suspends a process, as garbage collection or a frozen virtual machine would. The process's timers and input
+// are deferred until it resumes. At most one process is paused at a time, and the zero value means none is.
 type pause struct {
 	active bool
 	host   network.Host
@@ -22,7 +22,7 @@ func (p *pause) hasHost(h network.Host) bool { return p.active && p.host == h }
 // hasNode reports whether node n is paused.
 func (p *pause) hasNode(n int16) bool { return p.hasHost(network.Host(n)) }
 
-// encode appends the state of the pause, for the model checker.
+// encode appends the pause state for the model checker.
 func (p *pause) encode(e *encoder) {
 	e.Bool(p.active)
 	if p.active {
@@ -32,7 +32,8 @@ func (p *pause) encode(e *encoder) {
 
 func (n *nemesis) clientPaused(c int) bool { return n.pause.hasHost(n.clientHost(c)) }
 
-// pauseNode pauses a node, usually the leader. The others may elect a new leader meanwhile, causing a split brain.
+// pauseNode pauses a node, usually the leader. The other nodes may elect a new leader in the meantime, causing a split
+// brain.
 func (n *nemesis) pauseNode() {
 	s := &n.servers.server
 	node := s.Leader
@@ -57,8 +58,8 @@ func (n *nemesis) pauseClient() {
 	}
 }
 
-// pauseHost injects f and pauses the process on host h, for one of eight evenly spaced lengths. No other pause may be
-// in effect.
+// pauseHost injects f and pauses the process on host h for a random duration, chosen from eight evenly spaced values.
+// No other process may be paused.
 func (n *nemesis) pauseHost(f fault.Fault, h network.Host) {
 	in := n.p.Nemesis.Pause
 	sevenths := n.withStream(choice.Clocks).choose("nemesis.pause-length", 8)
@@ -76,7 +77,7 @@ func (n *nemesis) endPause() {
 		return
 	}
 
-	// A pause ends early if its process crashes or the burst ends. What was put off until its planned end is due now.
+	// A pause ends early if the process crashes or the burst ends, so reschedule any postponed actions to run now.
 	for id := range n.queue.Len() {
 		if n.queue.Armed(id) && n.slotPaused(id) {
 			if opens, _ := n.queue.Window(id); opens == n.pause.until {
@@ -91,10 +92,10 @@ func (n *nemesis) endPause() {
 	n.queue.Clear(n.firstSlot[endOfPause])
 }
 
-// beginPauseEvent starts an event of the given kind that names the paused client or node.
+// beginPauseEvent starts an event of the given kind for the paused client or node.
 func (n *nemesis) beginPauseEvent(kind trace.Kind) *trace.Event {
 	e := n.begin(kind)
-	if client := int(n.pause.host) - n.p.Nodes; client >= 0 { // The hosts of the nodes come first.
+	if client := int(n.pause.host) - n.p.Nodes; client >= 0 { // Nodes have lower host numbers than clients.
 		e.Client = int16(client)
 	} else {
 		e.Node = int16(n.pause.host)
@@ -102,8 +103,8 @@ func (n *nemesis) beginPauseEvent(kind trace.Kind) *trace.Event {
 	return e
 }
 
-// postponeIfPaused is given a slot that the event queue has just taken. If the slot's action belongs to the paused
-// process, it schedules the slot again for the end of the pause and returns true. The caller then skips the action.
+// postponeIfPaused checks whether a slot that just fired belongs to the paused process. If so, it reschedules the slot
+// for the end of the pause and returns true, and the caller must skip the slot's action.
 func (n *nemesis) postponeIfPaused(id int) bool {
 	if !n.pause.active || n.queue.Now() >= n.pause.until || !n.slotPaused(id) {
 		return false
@@ -112,8 +113,8 @@ func (n *nemesis) postponeIfPaused(id int) bool {
 	return true
 }
 
-// slotPaused reports whether a slot of the event queue stands for an action of the paused process, such as its timer or
-// the delivery of bytes to it.
+// slotPaused reports whether an event queue slot belongs to the paused process, for example its timer or an incoming
+// network delivery.
 func (n *nemesis) slotPaused(id int) bool {
 	use, i := n.useOf(id)
 	return use.host != nil && n.pause.hasHost(use.host(i))

@@ -9,41 +9,41 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// The goroutines of a guest, a Go client that runs as WebAssembly, normally run until they block, which would hide its
-// races. The fault Switch preempts the running goroutine, so that another gets to run in between.
+// In a guest (a Go client running as WebAssembly), goroutines normally run until they block, which hides races. The
+// Switch fault preempts the running goroutine so that another can run.
 //
-// A goroutine can be preempted only at certain points of its code. Synchronizing points lie just before it takes a
-// lock, waits, or uses a channel or an atomic variable. The other points are mostly the entries of functions. A
-// distance says which of these two sorts to count, and at which one from now the switch happens.
+// A goroutine can be preempted only at a preemption point. Sync points come just before it takes a lock, waits, or uses
+// a channel or atomic variable. The remaining points are mostly function entries. A distance specifies which kind of
+// point to count and how many to count before switching.
 //
-// The client calls the methods in this file from its own code. So they begin with leave and end with enter, the reverse
+// The client calls back into the preempter, so Distance and Preempted start with leave and end with enter, the reverse
 // of a call from the cluster into the client.
 
-// distanceBounds lists upper bounds for the distance of a switch. A switch first draws one of the entries, and then a
-// distance from 1 up to that bound.
+// distanceBounds lists upper bounds on the distance to the next preemption. The preempter picks a random entry and then
+// a random distance from 1 to that bound.
 //
-// Most entries count synchronizing points. A step has only a few of those, and nearly every race shows if a goroutine
-// is preempted at the right one. The number of other points depends on how the client is written, and can be large if
-// it parses or logs in many small functions.
+// Most entries count sync points, because a step has only a few and preempting at the right one exposes nearly any
+// race. The number of other points depends on how the client is written, and can be large if it uses many small
+// functions for parsing or logging.
 var distanceBounds = [...]adapter.Distance{
 	{Points: 2, Sync: true}, {Points: 4, Sync: true}, {Points: 4, Sync: true}, {Points: 8, Sync: true},
 	{Points: 8, Sync: true}, {Points: 32, Sync: true}, {Points: 16}, {Points: 64}, {Points: 1024},
 }
 
-// distanceLabel names the second of those draws.
+// distanceLabel labels the draw that picks a preemption distance within the chosen bound.
 const distanceLabel = "client.switch-distance"
 
-// A preempter decides where the goroutines of one client are switched. It implements [adapter.Preempter].
+// A preempter decides where to preempt one client's goroutines. It implements [adapter.Preempter].
 type preempter struct {
 	*clients
 	client int
 }
 
-// isShuttingDown reports whether Close has been called on the client, and has not returned.
+// isShuttingDown reports whether the client's Close call is in progress.
 func (p preempter) isShuttingDown() bool { return p.all[p.client].closing && !p.all[p.client].closed }
 
-// raceRate returns the rate of f, which is a fault that provokes races. The code of a shutdown runs only once for each
-// client, and that of a call many times. So during a shutdown, f takes every opportunity, provided that it is on.
+// raceRate returns the rate for f, a fault that provokes races. Shutdown code runs only once per client and would
+// otherwise get little coverage, so an enabled fault is injected at every opportunity during shutdown.
 func (p preempter) raceRate(f fault.Fault) uint16 {
 	rate := p.rate(f)
 	if rate > 0 && p.isShuttingDown() {
@@ -52,9 +52,9 @@ func (p preempter) raceRate(f fault.Fault) uint16 {
 	return rate
 }
 
-// Distance draws whether the client is preempted, and if so at which of its next points. The zero Distance means that
-// it is not. The client asks when a step begins, and again after each switch. The fault is not injected yet, because
-// the step may end before it reaches that point.
+// Distance randomly decides whether to preempt the client and after how many preemption points. The zero Distance means
+// no preemption. The client calls Distance at the start of each step and after each preemption. The fault is not
+// recorded yet, because the step may end before reaching the chosen point.
 func (p preempter) Distance() (d adapter.Distance) {
 	p.leave()
 	scheduler := p.withStream(choice.Schedule)
@@ -71,15 +71,15 @@ func (p preempter) Distance() (d adapter.Distance) {
 	return d
 }
 
-// Passes reports whether the client goes on to the next point, although it has covered the distance. It does only in
-// the run of a [Locator].
+// Passes reports whether the client should skip a preemption that is due and ask again at the next point. It can return
+// true only when the run's source is a [Locator].
 func (p preempter) Passes(place adapter.Place) bool {
 	l, ok := p.src.(*Locator)
 	return ok && l.passes(place)
 }
 
-// Preempted injects the fault Switch when the client has reached the point that Distance drew. where names what the
-// goroutine was about to call. pause is how long it sleeps on the client's clock, or 0 if it only yields.
+// Preempted records the Switch fault when the client reaches the point chosen by Distance. where is the function the
+// goroutine was about to call. pause is how long the goroutine sleeps on the client's clock, or 0 if it only yields.
 func (p preempter) Preempted(where string, pause trace.Time) {
 	p.leave()
 	if l, ok := p.src.(*Locator); ok {
@@ -96,20 +96,19 @@ func (p preempter) Preempted(where string, pause trace.Time) {
 	p.enter()
 }
 
-// maybeHurryCaller may bring the next turn of a caller forward, so that it comes while a goroutine of the client sleeps
-// for the given pause. A caller's turns are far apart, so by chance a call, a cancel or Close would hardly ever fall
-// between the two statements that a preemption has separated.
+// maybeHurryCaller may reschedule a caller to act while one of the client's goroutines is preempted for the given
+// pause. Callers act infrequently, so a call, cancellation or Close would almost never land in that window by chance.
 func (p preempter) maybeHurryCaller(pause trace.Time) {
 	w := p.workload
-	if w.rest.begun || w.recovery.isUnderWay() { // Their pauses are there to let the timers of the client run out.
+	if w.rest.begun || w.recovery.isUnderWay() { // Callers are waiting for the client's timers to expire.
 		return
 	}
 	if w.drawOutcomeAt(p.raceRate(fault.CallInPreemption), p.src, fault.CallInPreemption, 1) == 0 {
 		return
 	}
 
-	// By the time of Close most callers have finished, so one of those can make one more acquire. Only one at a time
-	// does, or the preemptions of each such acquire would set off several more.
+	// Most callers have finished by the time Close runs, so let a finished caller make one more acquire. Allow only one
+	// at a time; otherwise the preemptions during each extra acquire would trigger several more.
 	callers := w.all[p.client*w.perClient:][:w.perClient]
 	acquires := func(v caller) bool { return v.state == acquiring || v.state == acquiringLate }
 	mayAcquireLate := p.isShuttingDown() && !slices.ContainsFunc(callers, acquires)
@@ -135,9 +134,9 @@ func (p preempter) maybeHurryCaller(pause trace.Time) {
 	w.schedule(v, Window{Max: pause / 2}) // The pause is on the client's clock, which may run fast.
 }
 
-// maybeCancelAtGrant may make a caller of client c cancel an acquire whose grant is near, while a goroutine or a thread
-// of that client sleeps for the given pause. Otherwise a client handles each input before the next, so only now can the
-// cancel and the grant race.
+// maybeCancelAtGrant may cancel an acquire that is about to receive its grant, while one of client c's goroutines or
+// threads is preempted for the given pause. This is the only time a cancellation can race with a grant, because a
+// client otherwise finishes handling each input before it gets the next.
 func (cs *clients) maybeCancelAtGrant(c int, pause trace.Time) {
 	w := cs.workload
 	if w.rate(fault.CancelAtGrant) == 0 {
@@ -147,7 +146,8 @@ func (cs *clients) maybeCancelAtGrant(c int, pause trace.Time) {
 		if v.state != acquiring {
 			return false
 		}
-		// A thread is preempted as it sends, which is before the grant. A goroutine can be preempted anywhere.
+		// A real process's threads are preempted only while sending, before the grant, so for them a free lock means a
+		// grant is imminent. Goroutines can be preempted anywhere, so wait until the server has granted the lock.
 		lock := &cs.servers.server.Locks[v.key]
 		if !lock.Held {
 			return cs.p.Traits.Sockets

@@ -8,42 +8,43 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// In the recovery phase, the clients must show that the faults did them no lasting harm, as in the liveness mode of
-// TigerBeetle's simulator. It begins when the faults have stopped and all other work is done. Every client that is
-// still open must first get a free lock (guarantee recovers). After that it serves a short, ordinary workload.
+// The recovery phase checks that the faults did the clients no lasting harm, like the liveness mode of TigerBeetle's
+// simulator. It starts once the faults have stopped and all other work is done. Every open client must first acquire a
+// free lock (the "recovers" guarantee) and then serve a short, ordinary workload.
 //
-// That workload needs no check of its own. During faults a client has an excuse for nearly everything. Here nothing
-// disturbs its calls, so the contract judges each of them. If the client does meet trouble, such as a connection that
-// has died unnoticed, the contract excuses it as at any other time, and the phase goes on.
+// This workload needs no special checks. The contract waives most of its requirements during faults, but here nothing
+// disturbs the calls, so it applies in full. If a client does hit a problem, such as a connection that died unnoticed,
+// the usual exemptions apply and the phase continues.
 //
-// The phase consists of stages, and a stage of turns. In a turn, each client makes one call, or a whole crowd of them.
-// The next turn begins when all clients are done, so that the load of one cannot keep another from its lock.
+// The phase is divided into stages, and each stage into turns. In each turn, every client makes one call or a batch of
+// concurrent calls. The next turn starts only when all clients are done, so that one client's load cannot starve
+// another.
 
 // A stage is a part of the recovery phase.
 type stage uint8
 
-// The stages, in their order. Each client has a key of its own for them, at the end of Params.Keys.
+// The recovery stages, in order. Each client has its own reserved key at the end of Params.Keys.
 const (
 	beforeRecovery stage = iota
-	gettingLock          // acquire the own key until that is granted, and keep the grant
-	releasingKept        // once the client's timers have run out, release the kept grants; the own one has expired
-	revisitingKeys       // acquire and release each key that has had trouble
-	blockingKey          // acquire the own key, and keep the grant
-	crowding             // acquire the own key with Params.Crowd callers at once, whose waits expire
-	unblockingKey        // release the own key
-	beingRefused         // acquire the own key from a leader that answers B
+	gettingLock          // acquire the reserved key, retrying until granted, and keep the grant
+	releasingKept        // let the client's timers and the reserved key's lease expire, then release kept grants
+	revisitingKeys       // acquire and release each key on which a call recently failed
+	blockingKey          // acquire the reserved key and keep the grant
+	crowding             // start Params.Crowd concurrent acquires of the reserved key, which all time out
+	unblockingKey        // release the reserved key
+	beingRefused         // try to acquire the reserved key while the leader replies B (busy)
 	afterRecovery
 )
 
-// The waits and the leases of the phase, in milliseconds.
+// Waits and leases used in the recovery phase, in milliseconds.
 const (
-	attemptWait   = 20_000 // It outlasts the lease of an earlier attempt whose grant was lost.
+	attemptWait   = 20_000 // outlasts the lease from an earlier attempt whose grant was lost
 	recoveryWait  = 1000
 	recoveryLease = 1000
-	blockingLease = 10_000 // It outlasts the waits of the crowd.
+	blockingLease = 10_000 // outlasts the waits in the crowding stage
 )
 
-// How much of its trouble a client goes through again.
+// Per-client limits on the failed keys and unreleased grants that the recovery phase revisits.
 const (
 	troubledKeysMax = 4
 	keptMax         = 3
@@ -52,28 +53,28 @@ const (
 // recovery is the state of the recovery phase.
 type recovery struct {
 	stage   stage
-	turn    int  // how many turns the stage has begun
-	settled bool // the pause after gettingLock has begun
+	turn    int  // number of turns started in this stage
+	settled bool // the delay that follows gettingLock has already been scheduled
 	clients [trace.MaxClients]trouble
 }
 
-// trouble is what the recovery phase remembers of one client.
+// clientRecovery is the per-client state of the recovery phase.
 type trouble struct {
-	keys    [troubledKeysMax]int16 // the latest keys for which a call has ended without a result, the newest first
+	keys    [troubledKeysMax]int16 // keys of the most recent failed calls, newest first
 	numKeys int
-	kept    int  // how many of its callers keep a grant from before the phase; see keepForRecovery
-	forgot  bool // one of those grants was never released
-	served  bool // it has got its free lock
+	kept    int  // number of grants kept for the recovery phase; see keepForRecovery
+	forgot  bool // one of the kept grants was abandoned without a release attempt
+	served  bool // the client has acquired its reserved key
 
-	triedAt  clock.Time // when its latest attempt began
-	repeated bool       // that was the repetition of one which it had refused at once
+	triedAt  clock.Time // start time of the latest attempt to acquire the reserved key
+	repeated bool       // the latest attempt was a retry after an immediate refusal
 }
 
-// isUnderWay reports whether the recovery phase has begun and not ended.
+// inProgress reports whether the recovery phase has started but not yet ended.
 func (r *recovery) isUnderWay() bool { return r.stage != beforeRecovery && r.stage != afterRecovery }
 
-// allCallers returns the number of callers of a client, including those that only the recovery phase needs: one in
-// place of each that keeps a grant, or else the crowd and the holder of its lock.
+// allCallers returns the number of callers per client, including extras for the recovery phase. The phase needs a
+// replacement for each caller that keeps a grant and, later, Crowd waiters plus one lock holder.
 func (p *Params) allCallers() int {
 	if !p.Recovery {
 		return p.Callers
@@ -81,21 +82,21 @@ func (p *Params) allCallers() int {
 	return max(p.Callers+keptMax, p.Crowd+1)
 }
 
-// recoveryAttempts returns how many attempts a client gets for its free lock. Each node may cost one attempt for a
-// connection that died silently, and one for not being the leader. Four more are a margin.
+// recoveryAttempts returns how many attempts a client gets to acquire a free lock. It allows two per node, one for a
+// connection that died silently and one for discovering that the node is not the leader, plus a margin of four.
 func (p *Params) recoveryAttempts() int {
 	attempts := 4 + 2*p.Nodes
 	if p.Server.Admission == 0 {
 		return attempts
 	}
 
-	// That is enough to reach the leader once. One that is slow to admit clients has to be reached again for each time
-	// that the client doubles its limit for a dial.
+	// The attempts so far are enough to reach the leader once. If the leader's handshake is slow, the client has to
+	// reach it again each time it doubles its dial timeout.
 	doublings := bits.Len64(uint64(2 * p.Traits.SlowLeader / p.Traits.ShortestTimeout))
 	return attempts * (1 + doublings)
 }
 
-// recoveryAcquires returns the most acquires that one client makes in the recovery phase.
+// recoveryAcquires returns the maximum number of acquires per client in the recovery phase.
 func (p *Params) recoveryAcquires() int {
 	if !p.Recovery {
 		return 0
@@ -103,18 +104,18 @@ func (p *Params) recoveryAcquires() int {
 	return 2*p.recoveryAttempts() + troubledKeysMax + 1 + p.Crowd + 1
 }
 
-// Overrun returns how much longer than its wait a call of a correct client usually takes at most, on the client's
-// clock: a timeout for finding a connection, and one for the reply. Its wait is rounded up at the call, and again in
-// the frame.
+// Overrun returns how far a correct client's call can normally run past its wait, on the client's clock. It allows one
+// timeout to get a connection, another for the reply, and the client's slack. It adds two seconds because the wait is
+// rounded up twice: at the call and again in the frame.
 func (p *Params) Overrun() clock.Time {
 	return 2*p.Traits.LongestTimeout + 2*clock.Second + p.Traits.Slack
 }
 
-// recoveryGap returns the time between two calls of the recovery phase. It exceeds the slack of the client even on a
-// slow clock, so that no call races with the reply to the one before.
+// recoveryGap returns the delay between calls in the recovery phase. It exceeds the client's slack even on a slow
+// clock, so a call never races with the previous call's reply.
 func (p *Params) recoveryGap() clock.Time { return 2*p.Traits.Slack + 4*clock.Millisecond }
 
-// numSharedKeys returns how many keys, from the start of Params.Keys, ordinary acquires use.
+// numSharedKeys returns the number of keys available to ordinary acquires. These keys come first in Params.Keys.
 func (p *Params) numSharedKeys() int {
 	if p.Recovery {
 		return len(p.Keys) - p.Clients
@@ -122,10 +123,10 @@ func (p *Params) numSharedKeys() int {
 	return len(p.Keys)
 }
 
-// ownKey returns the index of the key that the recovery phase reserves for client c.
+// reservedKey returns the index of the key reserved for client c in the recovery phase.
 func (p *Params) ownKey(c int) int16 { return int16(p.numSharedKeys() + c) }
 
-// hadTrouble reports whether a call with this outcome has failed for another reason than the state of its lock.
+// callFailed reports whether outcome is a failure unrelated to the state of the lock.
 func hadTrouble(outcome trace.Outcome) bool {
 	switch outcome {
 	case trace.Granted, trace.TimedOut, trace.Released, trace.NotFound:
@@ -135,7 +136,7 @@ func hadTrouble(outcome trace.Outcome) bool {
 	}
 }
 
-// noteTrouble remembers the key of v, whose call has had trouble, for the stage revisitingKeys.
+// noteFailedKey records the key of v's failed call so that the revisitingKeys stage can try it again.
 func (w *workload) noteTrouble(v *caller) {
 	t := &w.recovery.clients[v.client]
 	if !w.p.Recovery || w.recovery.stage != beforeRecovery || slices.Contains(t.keys[:t.numKeys], v.key) {
@@ -146,10 +147,10 @@ func (w *workload) noteTrouble(v *caller) {
 	t.numKeys = min(t.numKeys+1, troubledKeysMax)
 }
 
-// keepForRecovery may let v keep its grant until the recovery phase, which releases it. Either a release of the grant
-// has failed, or v has forgotten it. keepForRecovery returns the caller that goes on with the work of v.
+// keepForRecovery may set aside v's grant for the recovery phase to release. It is called when a release fails or v
+// forgets to release. It returns the caller that should continue v's work.
 //
-// That is another caller if v keeps the grant, because an adapter can release only the latest grant of each caller.
+// If v keeps the grant, a spare caller takes over, because an adapter can release only each caller's latest grant.
 func (w *workload) keepForRecovery(v *caller, forgotten bool) (next *caller) {
 	t := &w.recovery.clients[v.client]
 	switch {
@@ -157,7 +158,7 @@ func (w *workload) keepForRecovery(v *caller, forgotten bool) (next *caller) {
 		return v
 	case t.kept == keptMax:
 		return v
-	case forgotten && t.forgot: // Some runs forget so many grants that no room would be left for a failed release.
+	case forgotten && t.forgot: // Keep only one forgotten grant, to leave capacity for failed releases.
 		return v
 	case !forgotten && !w.p.Traits.RepeatedRelease:
 		return v
@@ -171,10 +172,10 @@ func (w *workload) keepForRecovery(v *caller, forgotten bool) (next *caller) {
 	return next
 }
 
-// isSpare reports whether v has nothing to do, and has no grant that a new acquire would displace.
+// isSpare reports whether v is free for new work: it has finished and is not keeping a grant.
 func (v *caller) isSpare() bool { return v.state == finished && !v.keeps }
 
-// findCaller returns the first caller of client c that fits, or nil.
+// findCaller returns client c's first caller that satisfies match, or nil.
 func (w *workload) findCaller(c int, fits func(*caller) bool) *caller {
 	for k := range w.perClient {
 		if v := w.of(c, k); fits(v) {
@@ -184,8 +185,8 @@ func (w *workload) findCaller(c int, fits func(*caller) bool) *caller {
 	return nil
 }
 
-// advanceRecovery begins the next turn of the recovery phase, unless a caller of an open client is still at work. After
-// the last turn, it has the clients closed.
+// advanceRecovery starts the next turn of the recovery phase, unless an open client still has a busy caller. After the
+// last turn, it schedules the clients to be closed.
 func (w *workload) advanceRecovery() {
 	r := &w.recovery
 	for c := range w.p.Clients {
@@ -210,7 +211,7 @@ func (w *workload) advanceRecovery() {
 	}
 }
 
-// beginTurn schedules the calls of the next turn. It reports whether the stage has any left.
+// beginTurn schedules the next turn's calls. It returns false if the current stage has no calls left.
 func (w *workload) beginTurn() (begun bool) {
 	fits := (*caller).isSpare
 	if w.recovery.stage == releasingKept || w.recovery.stage == unblockingKey {
@@ -236,7 +237,7 @@ func (w *workload) beginTurn() (begun bool) {
 	return begun
 }
 
-// callsInTurn returns the most calls that client c makes in the next turn.
+// callsInTurn returns the maximum number of calls client c makes in the next turn.
 func (w *workload) callsInTurn(c int) int {
 	r := &w.recovery
 	t := &r.clients[c]
@@ -246,7 +247,7 @@ func (w *workload) callsInTurn(c int) int {
 		return 0
 	case r.stage == gettingLock && !t.served:
 		turns = w.p.recoveryAttempts()
-	case r.stage == gettingLock || !t.served: // A client that has got no lock has been reported, and sits out the rest.
+	case r.stage == gettingLock || !t.served: // A client that never got its lock has failed, so it skips later stages.
 		return 0
 	case r.stage == releasingKept:
 		turns = keptMax + 1
@@ -261,23 +262,24 @@ func (w *workload) callsInTurn(c int) int {
 	return calls
 }
 
-// delayOfTurn returns the time until the calls of the next turn.
+// delayOfTurn returns how long to wait before making the next turn's calls.
 func (w *workload) delayOfTurn() clock.Time {
 	switch r := &w.recovery; {
 	case r.stage == gettingLock && r.turn == 0:
 		return w.nemesis.burstEnd() - w.queue.Now() + clock.Millisecond
 	case r.stage == gettingLock:
-		// This lets any back-off, dial or other timer run out, even on a slow clock. Without it, a client that fails
-		// calls at once while it has no connection would use up its attempts before it could connect.
+		// Wait out any backoff, dial timeout or other timer, even on a slow clock. Otherwise a client that fails fast
+		// while disconnected would use up its attempts before it could connect.
 		return 2 * w.p.Overrun()
 	case !r.settled:
-		// For its longest timeout after a disturbance, a client may refuse calls although it has served one.
+		// Even after serving a call, a client may refuse others until its longest timeout has elapsed since the last
+		// disturbance.
 		return w.p.Overrun()
 	}
 	return w.p.recoveryGap()
 }
 
-// callInRecovery makes the call of v for the current turn of the recovery phase.
+// callInRecovery makes v's call for the current turn of the recovery phase.
 func (w *workload) callInRecovery(v *caller) {
 	r := &w.recovery
 	if v.keeps {
@@ -299,20 +301,20 @@ func (w *workload) callInRecovery(v *caller) {
 	case blockingKey:
 		lease = blockingLease
 	case crowding:
-		lease += 1000 * uint32(v.index) // The leases have to differ to serve as tags, and this saves the search.
+		lease += 1000 * uint32(v.index) // Start with distinct leases so that uniqueLease need not search.
 	default:
 	}
 
-	// From the number of attempts, the invariant checker knows when the last has failed.
+	// Record the remaining attempts so that the invariant checker can tell when the last one fails.
 	e, _ := w.beginAcquire(v, wait, lease)
 	e.Recovery = uint8(attemptsLeft)
-	w.expectWorkUntil(w.queue.Now() + 2*clock.Time(v.lease)*clock.Millisecond) // A grant that is lost has to expire.
+	w.expectWorkUntil(w.queue.Now() + 2*clock.Time(v.lease)*clock.Millisecond) // Allow time for a lost grant to expire.
 	w.emit()
 	w.clients.step(v.client)
 }
 
-// holdInRecovery lets v hold the lock that it has been granted in the recovery phase. See mayRelease for a grant that
-// must not be released: a forged one may have had the same token.
+// holdInRecovery handles a grant to v during the recovery phase, either scheduling its release or keeping it for a
+// later stage. If mayRelease is false, a forged grant may have used the same token, so v never releases the lock.
 func (w *workload) holdInRecovery(v *caller, mayRelease bool) {
 	r := &w.recovery
 	r.clients[v.client].served = true
@@ -325,11 +327,11 @@ func (w *workload) holdInRecovery(v *caller, mayRelease bool) {
 	w.finish(v)
 }
 
-// maybeRepeatAttempt may schedule another try for v, whose acquire has just failed, and reports whether it has.
+// maybeRepeatAttempt may schedule a retry of v's failed acquire, and reports whether it did.
 //
-// A client without a connection may refuse a call at once, and dial in the background. If it also closes idle
-// connections, that one is gone again by the next attempt. So an attempt that is refused at once is repeated, once,
-// when a dial has had its time and no timer can have given it up.
+// A disconnected client may refuse a call immediately and dial in the background. If it also closes idle connections,
+// the new connection would be gone before the next regular attempt. An immediate refusal is therefore retried once,
+// after a delay long enough for the dial to complete but too short for any client timeout to expire.
 func (w *workload) maybeRepeatAttempt(v *caller) (scheduled bool) {
 	r := &w.recovery
 	t := &r.clients[v.client]

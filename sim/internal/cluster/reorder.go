@@ -7,11 +7,12 @@ import (
 	"ticketing/model/wire03"
 )
 
-// The protocol lets replies come in any order. The faults in this file make use of that: a node commits requests out of
-// order, or holds back a reply while later ones pass. Unlike most faults, they go on between bursts.
+// The protocol allows replies to arrive in any order. The faults in this file exercise that by making a node commit
+// requests out of order or hold back a reply while later ones overtake it. Unlike most faults, they stay active between
+// bursts.
 
-// maybeReorder may swap the oldest proposal of node n with a later one. A proposal is a request that the node has read
-// and not yet committed, so the later request is committed and answered first.
+// maybeReorder may swap node n's oldest uncommitted request with a later one, so that the later request is committed
+// and answered first.
 func (s *servers) maybeReorder(n int16) {
 	pending := s.server.Nodes[n].Proposals
 	if len(pending) < 2 || !s.strikes(fault.Reorder, atNode(n)) {
@@ -21,7 +22,7 @@ func (s *servers) maybeReorder(n int16) {
 	pending[0], pending[i] = pending[i], pending[0]
 }
 
-// A heldFrame is a reply to a committed request that its node has not written yet.
+// A heldFrame is a delayed reply: the node has committed the request but not yet written the frame.
 type heldFrame struct {
 	conn  int32
 	size  int
@@ -30,8 +31,8 @@ type heldFrame struct {
 
 func (h *heldFrame) bytes() []byte { return h.frame[:h.size] }
 
-// heldReplySlots returns how many slots of the event queue are needed to send held replies: one per connection. Every
-// slot slows the queue down, so a run in which no reply can be held gets none.
+// heldReplySlots returns the number of event queue slots needed for delayed replies. Every slot slows down the queue,
+// so it returns one per connection if the HoldReply fault is enabled, and 0 otherwise.
 func (s *servers) heldReplySlots() int {
 	if s.p.Rates[fault.HoldReply] > 0 {
 		return s.p.Net.Conns
@@ -39,8 +40,8 @@ func (s *servers) heldReplySlots() int {
 	return 0
 }
 
-// maybeHoldBack may hold back a reply on connection c, and reports whether it did. If so, the caller must not write the
-// frame: sendHeld does that later, together with the other held replies of the connection.
+// maybeHoldBack may delay a reply on connection c, and reports whether it did. If so, the caller must not write the
+// frame; sendHeld writes it later, along with the connection's other delayed replies.
 func (s *servers) maybeHoldBack(c int32, frame []byte) bool {
 	if !s.strikes(fault.HoldReply, s.atConn(c)) {
 		return false
@@ -55,7 +56,7 @@ func (s *servers) maybeHoldBack(c int32, frame []byte) bool {
 	return true
 }
 
-// sendHeld writes all held replies of connection c, in an order that it draws.
+// sendHeld writes all of connection c's delayed replies in random order.
 func (s *servers) sendHeld(c int32) {
 	for {
 		i := s.chooseWhere("server.which-held", len(s.held), func(i int) bool { return s.held[i].conn == c })
@@ -67,7 +68,7 @@ func (s *servers) sendHeld(c int32) {
 	}
 }
 
-// dropHeld discards the held replies of connection c, on which the node will write nothing more.
+// dropHeld discards connection c's delayed replies. It is called when the node will never write to c again.
 func (s *servers) dropHeld(c int32) {
 	if s.heldReplySlots() > 0 {
 		s.held = slices.DeleteFunc(s.held, func(h heldFrame) bool { return h.conn == c })

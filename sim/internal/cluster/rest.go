@@ -9,34 +9,33 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// A correct client may keep a goroutine after a call or a connection has ended, until some timeout passes. So a leak
-// can be told apart only in a client that has been idle for long. A rest provides that: now and then all callers finish
-// their rounds and pause. At the end of the pause the clients are told to take stock, that is, to count their
-// goroutines (see adapter.Input.Rested), and the work goes on. A client leaks if the count keeps growing from rest to
-// rest.
+// Idle periods make goroutine leaks detectable. A correct client may keep a goroutine alive after a call or connection
+// ends, until some timeout expires, so its goroutine count is meaningful only after a long time without calls. From
+// time to time, all callers therefore finish their rounds and wait. The clients then count their goroutines (see
+// adapter.Input.Idle), and the workload resumes. A count that keeps growing across idle periods indicates a leak.
 //
-// Rests are in the table of faults, as fault.Rest, so that a run turns them on and traces them like any fault.
+// Idle periods are modeled as a fault, fault.IdlePeriod, so they are enabled and traced like any other fault.
 
-// The bounds on the length of a rest. A run that would need a longer rest has none, because an idle client may keep
-// dialing a node that is down, and all those dials would have to be simulated.
+// Minimum and maximum length of an idle period. Periods that would exceed the maximum are skipped, because an idle
+// client may keep dialing a dead node and every dial has to be simulated.
 const (
 	restMin = 30 * clock.Second
 	restMax = 15 * 60 * clock.Second
 )
 
-// rest is the state of the rests of one run.
+// idleState tracks a run's idle periods.
 type rest struct {
-	begun bool // a rest is under way, so the callers start no further round
-	count int  // how many rests are over
+	begun bool // an idle period is in progress, so callers must not start new rounds
+	count int  // number of completed idle periods
 
-	total    activity // what the clients have done in the whole run
-	baseline activity // the total when the latest rest ended, or was due and did not take place
+	total    activity // client activity since the start of the run
+	baseline activity // value of total when the last idle period ended or was skipped
 
-	busyAt  clock.Time // when a caller was last seen in a round, or when the rest began if that is later
-	longest clock.Time // the longest sum of the wait and the lease of an acquire
+	busyAt  clock.Time // when a caller was last seen busy or the idle period began, whichever is later
+	longest clock.Time // largest wait+lease of any acquire so far
 }
 
-// activity counts the things that the clients of a run have done, each of which could leak something.
+// activity counts the client operations that could leak resources.
 type activity struct{ dials, acquires int }
 
 // noteDial counts a dial.
@@ -48,25 +47,26 @@ func (r *rest) noteAcquire(wait, lease uint32) {
 	r.longest = max(r.longest, (clock.Time(wait)+clock.Time(lease))*clock.Millisecond)
 }
 
-// isDue reports whether the clients have dialed or acquired enough since the baseline for another rest. The intervals
-// grow with the totals, so that a long run has few rests.
+// isDue reports whether there have been enough dials or acquires since the baseline to justify another idle period. The
+// thresholds grow with the totals, so even a long run has few idle periods.
 func (r *rest) isDue() bool {
 	return r.total.dials >= r.baseline.dials+max(4, r.baseline.dials/3) ||
 		r.total.acquires >= r.baseline.acquires+max(32, r.baseline.acquires/2)
 }
 
-// isDueBeforeClose reports whether a last rest is worth taking before a client is closed. Any activity since the
-// baseline is enough, because what it has leaked adds to the growth that earlier rests have measured. But two rests
-// must have come before: the check ignores the first measurement and the largest rise, so it needs three to find a
-// leak.
+// isDueBeforeClose reports whether a final idle period is worthwhile before closing a client. Any activity since the
+// baseline is enough, because its leaks add to the growth already measured. There must have been two earlier idle
+// periods, though: the leak detector discards the first measurement and the largest increase, so it needs at least
+// three measurements.
 func (r *rest) isDueBeforeClose() bool { return r.count >= 2 && r.total != r.baseline }
 
-// restLength returns a time that outlasts every call and lease so far, even on a clock that runs at half speed.
+// idleLength returns a duration long enough to outlast every call and lease so far, even on a clock running at half
+// speed.
 func (w *workload) restLength() clock.Time { return max(restMin, 2*(w.rest.longest+w.p.Overrun())) }
 
-// postponeForRest is called when v is about to start a round or to close its client. These are the moments at which
-// rests begin and end. If a rest is under way, or begins now, postponeForRest moves the turn of v to the earliest time
-// at which the rest can be over, and returns true. If the rest has lasted long enough, it ends it and lets v go ahead.
+// postponeForIdle starts and ends idle periods. It is called when v is about to start a round or close its client.
+// During an idle period, it postpones v's turn until the earliest time the period could end and returns true. Once the
+// period has lasted long enough, it ends the period and lets v proceed.
 func (w *workload) postponeForRest(v *caller) (postponed bool) {
 	r := &w.rest
 	if !r.begun {
@@ -76,7 +76,7 @@ func (w *workload) postponeForRest(v *caller) (postponed bool) {
 		return false
 	}
 
-	// The length of the rest counts from the moment when the last caller has finished its round.
+	// The idle period is timed from when the last caller finishes its round.
 	now := w.queue.Now()
 	if slices.ContainsFunc(w.all, caller.isInRound) {
 		r.busyAt = now
@@ -92,12 +92,12 @@ func (w *workload) postponeForRest(v *caller) (postponed bool) {
 	return true
 }
 
-// maybeBeginRest draws whether a rest begins in the turn of v, provided that one is due and possible.
+// maybeBeginIdle randomly decides whether to start an idle period on v's turn, if one is due and conditions allow it.
 func (w *workload) maybeBeginRest(v *caller) {
 	if !w.enabled(fault.Rest) {
 		return
 	}
-	if !w.healthy { // The faults of a burst would keep the clients busy.
+	if !w.healthy { // A fault burst would keep the clients busy.
 		return
 	}
 
@@ -110,13 +110,13 @@ func (w *workload) maybeBeginRest(v *caller) {
 		return
 	}
 
-	// The baseline moves even if no rest begins, so that the draw is not repeated in every turn.
+	// Advance the baseline even if the idle period is skipped, to avoid drawing again on every turn.
 	r.baseline = r.total
 	r.busyAt = w.queue.Now()
 	r.begun = w.draws(fault.Rest)
 }
 
-// endRest ends the rest, and makes every client that is still in use take stock.
+// endIdle ends the idle period and asks every open client to check for leaks.
 func (w *workload) endRest() {
 	r := &w.rest
 	r.begun = false
@@ -129,8 +129,8 @@ func (w *workload) endRest() {
 	}
 }
 
-// takeStock tells client c that it has rested, so that it looks for leaks. The news travels as a flag on a tick, which
-// the trace shows like any other firing of the client's timer.
+// checkForLeaks asks client c to check for leaks after an idle period. The request is a flag on a Tick input, which
+// appears in the trace as an ordinary timer event.
 func (cs *clients) takeStock(c int) {
 	cs.begin(trace.FaultInjected, c)
 	cs.inject(fault.Rest)

@@ -2,41 +2,40 @@ package cluster
 
 import "ticketing/network"
 
-// The event queue has a fixed number of slots, one for each thing that can be scheduled, such as the timer of client 2
-// or the next turn of the nemesis. A slot is either idle, or armed with the window of time in which it will fire. The
-// queue knows slots only by their IDs. This file assigns the IDs, and says what happens when each slot fires.
+// The event queue has a fixed number of slots, one for each action that can be scheduled, such as client 2's timer or
+// the next nemesis turn. A slot is either idle or armed to fire within a time window. The queue knows slots only by ID.
+// This file assigns the IDs and defines what happens when each slot fires.
 
-// A slotKind is the purpose of a slot in the event queue. The IDs are assigned kind after kind, so replay files depend
-// on this order.
+// A slotKind identifies the purpose of an event queue slot. Slot IDs are assigned in order of kind, so reordering the
+// constants would break replay files.
 type slotKind int
 
 const (
-	clientTimer   slotKind = iota // per client: the time at which it has asked to be woken
+	clientTimer   slotKind = iota // per client: its requested wakeup
 	refusedDial                   // per client: the failure of a dial that never reached the network
 	callerTurn                    // per caller: its next turn
 	nodeWork                      // per node: its next commit
-	lateChallenge                 // per connection: a challenge that has been delayed
-	heldReply                     // per connection: the replies that the node is holding back
+	lateChallenge                 // per connection: a delayed challenge
+	heldReply                     // per connection: delayed replies
 	leaderTimer                   // the next expiry of a lease or wait
 	election                      // the end of an election
-	nemesisTurn                   // the next turn of the nemesis
-	nodeRestart                   // the restart of the crashed node
-	endOfPause                    // the resumption of the paused process
-	endOfBurst                    // the end of the current burst of faults
-	networkSlot                   // the slots of package network, which must come last
+	nemesisTurn                   // the nemesis's next turn
+	nodeRestart                   // the crashed node's restart
+	endOfPause                    // the end of the current process pause
+	endOfBurst                    // the end of the current fault burst
+	networkSlot                   // package network's slots; must come last
 	numSlotKinds
 )
 
-// A slotUse is all that the event loop knows about the slots of one kind. Its functions take the index of a slot
-// within the kind.
+// A slotUse tells the event loop how to handle one kind of slot. The argument i is the slot's index within its kind.
 type slotUse struct {
 	count func() int               // the number of slots in this run
-	fire  func(i int)              // takes the step of a slot that is due
-	host  func(i int) network.Host // the process whose pause delays that step; nil if there is none
+	fire  func(i int)              // runs the slot's action
+	host  func(i int) network.Host // the host whose pause postpones the action; nil if pauses do not apply
 }
 
-// slotUses returns the table that connects the event queue to the parts of c. For each kind of slot, it says how many
-// there are, which method handles one that fires, and which process does that work.
+// slotUses returns the dispatch table that connects the event queue to c's components. For each kind of slot, it
+// specifies the slot count, the handler, and the process the action belongs to.
 func (c *Cluster) slotUses() [numSlotKinds]slotUse {
 	e, p := &c.env, &c.env.p
 	one := func() int { return 1 }
@@ -87,17 +86,17 @@ func (c *Cluster) slotUses() [numSlotKinds]slotUse {
 // slots holds the ID of the first slot of each kind.
 type slots [numSlotKinds]int
 
-// layOutSlots assigns the IDs of the slots for a run: those of each kind follow those of the previous kind.
+// layOutSlots assigns a contiguous range of slot IDs to each kind, in order.
 func (e *env) layOutSlots() {
 	for kind := range networkSlot {
 		e.firstSlot[kind+1] = e.firstSlot[kind] + e.uses[kind].count()
 	}
 }
 
-// hasSlots reports whether the run has any slots of a kind other than networkSlot.
+// hasSlots reports whether the run has any slots of the given kind, which must not be networkSlot.
 func (e *env) hasSlots(kind slotKind) bool { return e.firstSlot[kind] < e.firstSlot[kind+1] }
 
-// useOf returns the use of the slot with the given ID, and the index of the slot within its kind.
+// useOf returns the slotUse for the given slot ID and the slot's index within its kind.
 func (e *env) useOf(id int) (use *slotUse, i int) {
 	kind := networkSlot
 	for id < e.firstSlot[kind] {

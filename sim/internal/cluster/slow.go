@@ -9,26 +9,26 @@ import (
 // probeBacklog is hit when a slow node has several requests waiting.
 var probeBacklog = probe.New("server.slow-backlog")
 
-// A slowness makes one node at a time take long over each commit, as a full disk or a busy neighbor would. Unlike a
-// paused node it keeps answering, but requests can arrive faster than it commits them. The zero value means that no
-// node is slow.
+// A slowdown delays each of a node's commits, as a full disk or a noisy neighbor would. Unlike a paused node, a slow
+// node keeps replying, but requests can arrive faster than it commits them. At most one node is slow at a time, and the
+// zero value means none is.
 type slowness struct {
 	node  int16
 	work  clock.Time // how long each commit takes
-	until clock.Time // when the node is fast again, unless the burst ends first
+	until clock.Time // when the node returns to normal speed, unless the burst ends first
 }
 
 // active reports whether a node is slow.
 func (s *slowness) active() bool { return s.work != 0 }
 
-// slowCommitTimes has the times that a slow commit can take. A backlog of a few requests at the longest time is enough
-// to reach a client's timeouts.
+// slowCommitTimes lists the possible durations of a slow commit. At the longest duration, a backlog of just a few
+// requests triggers a client's timeouts.
 var slowCommitTimes = [...]clock.Time{
 	8 * clock.Millisecond, 32 * clock.Millisecond, 128 * clock.Millisecond, 512 * clock.Millisecond,
 }
 
-// drawWorkTime returns the window for the time that node n takes over its next commit. Each commit is also an
-// opportunity for the node to become slow, if no node is.
+// drawWorkTime returns the range of durations for node n's next commit. If no node is currently slow, it may first
+// inject the SlowNode fault.
 func (s *servers) drawWorkTime(n int16) Window {
 	if s.healthy || s.queue.Now() >= s.slow.until {
 		s.slow = slowness{}

@@ -12,9 +12,9 @@ import (
 	"ticketing/sim/property"
 )
 
-// CopyFrom makes c a clone of src, reusing the memory of c. Both must have the same adapter, whose clients implement
-// adapter.Cloner. The clone shares the source of src until SetSource. It keeps its own step count, hash, probes,
-// listeners and trace function.
+// CopyFrom makes c a clone of src, reusing c's memory. Both clusters must use the same adapter, and its clients must
+// implement adapter.Cloner. The clone shares src's random source until SetSource is called, but keeps its own step
+// count, hash, probes, listeners and trace function.
 func (c *Cluster) CopyFrom(src *Cluster) {
 	e := &c.env
 	from := &src.env
@@ -43,8 +43,8 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	e.log.checker.CopyFrom(from.log.checker)
 }
 
-// CopyTo is clone.CopyFrom(c) with a check that the clients copy themselves correctly. If a client panics or its copy
-// has another state encoding, CopyTo ends the run of c with a failure and returns false.
+// CopyTo is like clone.CopyFrom(c) but also verifies that the clients copy themselves correctly. If a client panics or
+// its copy encodes differently, CopyTo fails c's run and returns false.
 func (c *Cluster) CopyTo(clone *Cluster) (ok bool) {
 	defer c.recoverClient()
 	encodings := make([][]byte, len(c.clients.all))
@@ -55,31 +55,31 @@ func (c *Cluster) CopyTo(clone *Cluster) (ok bool) {
 		}
 	})
 	if f := clone.env.ending.fatal; f != nil {
-		panic(halt{f}) // This moves the failure to c, whose run is the one that gets reported.
+		panic(halt{f}) // Transfer the failure to c, because the clone's run is not reported.
 	}
 
 	for i, got := range encodings {
 		if !bytes.Equal(got, c.clients.appendProcess(i, nil)) {
 			abandon(adapter.PropertyDeterminism, "",
-				"the copy of client %d has another state encoding than the original", i)
+				"the copy of client %d encodes its state differently from the original", i)
 		}
 	}
 	return true
 }
 
-// Guard calls f, which may copy or encode c. As in Step, a panic of a client ends the run of c with a failure.
+// Guard calls f, which may copy or encode c. As in Step, a client panic is recovered and fails the run.
 func (c *Cluster) Guard(f func()) {
 	defer c.recoverClient()
 	f()
 }
 
-// ScopeStepsMax is the number of steps after which a run of a scope (see [Params.IsScope]) counts as endless. The
-// longest runs that do end have about a hundred steps.
+// ScopeStepsMax is the number of steps after which a model checker run (see [Params.IsScope]) is considered
+// nonterminating. The longest terminating runs take about a hundred steps.
 const ScopeStepsMax = 2048
 
-// CheckLivelock ends the run of a scope with a failure if it has returned to an earlier state, or has taken
-// ScopeStepsMax steps. The map seen has the encodings of the earlier states, each with its step, and CheckLivelock adds
-// the current one. It does nothing if a client has halted the run, or if the clients cannot encode their state.
+// CheckLivelock fails a model checker run if it has returned to an earlier state or taken ScopeStepsMax steps. seen
+// maps each earlier state's encoding to its step, and CheckLivelock adds the current state to it. It does nothing if
+// the run has halted or the clients cannot encode their state.
 func (c *Cluster) CheckLivelock(seen map[string]int64) {
 	if c.Halted() {
 		return
@@ -91,7 +91,7 @@ func (c *Cluster) CheckLivelock(seen map[string]int64) {
 	encoding := string(c.AppendState(nil))
 	if step, ok := seen[encoding]; ok {
 		abandon(property.Livelock, "",
-			"the state is the same as after step %d, so the steps since can repeat for ever", step)
+			"the state is the same as after step %d, so the steps in between can repeat forever", step)
 	}
 	if c.Steps() >= ScopeStepsMax {
 		abandon(property.Livelock, "", "the run is still going after %d steps", ScopeStepsMax)
@@ -99,7 +99,8 @@ func (c *Cluster) CheckLivelock(seen map[string]int64) {
 	seen[encoding] = c.Steps()
 }
 
-// TakeLog lets the clone c continue the run of from: it takes over the step count, hash, listeners and trace function.
+// TakeLog lets the clone c continue another cluster's run by taking over its step count, hash, listeners and trace
+// function.
 func (c *Cluster) TakeLog(from *Cluster) {
 	l := &c.env.log
 	old := &from.env.log
@@ -112,14 +113,14 @@ func (c *Cluster) TakeLog(from *Cluster) {
 	old.trace = nil
 }
 
-// AppendState appends the canonical encoding of the state to dst. Clusters of one scope that have equal encodings
-// behave identically from then on, given equal draws.
+// AppendState appends the canonical encoding of c's state to dst. Within a scope, clusters with the same encoding
+// behave identically given the same draws.
 func (c *Cluster) AppendState(dst []byte) []byte {
 	e := encoder{Encoder: state.Encoder{Dst: dst}, now: c.Now()}
 	e.Bool(c.env.healthy)
 	e.Uint(uint64(c.env.opsLeft))
 	for f, budget := range &c.env.p.Budgets {
-		if budget > 0 { // An unlimited fault has no count that could change.
+		if budget > 0 { // Unlimited faults have no counter to encode.
 			e.Uint(uint64(c.env.budgets[f]))
 		}
 	}
@@ -137,9 +138,9 @@ func (c *Cluster) AppendState(dst []byte) []byte {
 	return c.env.log.checker.AppendState(e.now, readings, e.Dst)
 }
 
-// CanonicalConn tells an observer, whose state is encoded together with that of c, how AppendState names a connection
-// of a client. number is its place by age among the client's connections, from 1. offset is where in the client's byte
-// stream the requests of its write in flight begin. Both are 0 if the connection has ended.
+// CanonicalConn returns a connection's canonical identity, for observers that encode their state alongside AppendState.
+// number ranks the connection by age among the client's connections, starting at 1. offset is the position in the
+// client's byte stream of the in-flight write's first request. Both are 0 if the connection has ended.
 func (c *Cluster) CanonicalConn(client int16, id trace.ConnID) (number, offset uint64) {
 	k := c.clients.connOf(int(client), id)
 	if k == nil {
@@ -148,17 +149,16 @@ func (c *Cluster) CanonicalConn(client int16, id trace.ConnID) (number, offset u
 	return k.rank(c.clients.all[client].conns), k.outgoingOffset
 }
 
-// StartedOutOfOrder reports whether a caller has started before the caller with the next lower index, or the first
-// caller of a client before that of the previous client. It is meant for scopes, where the model checker prunes such
-// states (symmetry reduction).
+// StartedOutOfOrder reports whether any callers or clients started out of index order. A client counts as started once
+// its first caller has. The model checker prunes such states as a form of symmetry reduction.
 //
-// Callers that have not started are interchangeable, because nothing in a request depends on the caller's index. So
-// every pruned run has an equivalent in which the two are swapped. The same holds for clients, because no scope has the
-// jitter or the clock drift that would distinguish them.
+// Pruning is safe because requests do not depend on the caller's index, so callers that have not started are
+// interchangeable and every pruned run has an in-order equivalent. The same holds for clients, because scopes have no
+// jitter or clock drift to distinguish them.
 func (c *Cluster) StartedOutOfOrder() bool {
 	p := &c.env.p
 	if c.env.enabled(fault.CloseAgain) {
-		return false // Only caller 0 closes a client for the second time, so the callers are not interchangeable.
+		return false // Only caller 0 calls Close a second time, so the callers are not interchangeable.
 	}
 	started := func(client, k int) bool {
 		v := c.workload.of(client, k)
@@ -178,8 +178,8 @@ func (c *Cluster) StartedOutOfOrder() bool {
 	return false
 }
 
-// An encoder appends values to a canonical encoding. Times are encoded relative to now, so that two states that differ
-// only in when they occur are equal.
+// An encoder builds a canonical state encoding. Times are encoded relative to now, so states that differ only by a time
+// shift encode identically.
 type encoder struct {
 	state.Encoder
 	now clock.Time

@@ -6,20 +6,19 @@ import (
 	"ticketing/model/wire03"
 )
 
-// A node may send a reply that answers no request. A client takes such a grant for an orphan, a grant whose caller has
-// given up, and releases it on its own. The faults in this file test that it never frees a lock in use that way. Each
-// forged reply is tainted: the checkers are told of it, so that they do not blame a client for believing it.
+// The faults in this file make a node send replies that match no request. A client may treat an unsolicited grant as an
+// orphan (a grant whose caller gave up) and release it. These faults test that it never frees a lock in use by doing
+// so. Each forged reply is tainted (reported to the checkers), so that the client is not blamed for believing it.
 
-// sendUnsolicited sends a reply that nobody requested on a connection, and injects the fault f that the caller has
-// drawn. Two kinds of reply are faults in their own right, and are injected in place of f: ByzantineReleaseReply and
-// ByzantineOwnGrant.
+// sendUnsolicited sends an unsolicited reply on conn and records it as fault f. Two kinds of reply are recorded as
+// their own faults instead: ByzantineReleaseReply and ByzantineOwnGrant.
 func (b *byzantine) sendUnsolicited(conn int32, f fault.Fault) {
 	b.conn = conn
 	b.dialect.unsolicited(b, f)
 }
 
-// unsolicited03 is sendUnsolicited for wire 0.3. It usually sends a grant with an owner that the client has used, so
-// that the client takes it for an orphan. Sometimes it sends the reply to a release instead.
+// unsolicited03 implements sendUnsolicited for wire 0.3. It usually sends a grant with one of the client's own owner
+// IDs, so that the grant looks like an orphan. Sometimes it sends a release reply instead.
 func (b *byzantine) unsolicited03(f fault.Fault) {
 	s := &b.servers.server
 	hasIssuedTokens := s.Token > b.p.Server.FirstToken
@@ -33,7 +32,8 @@ func (b *byzantine) unsolicited03(f fault.Fault) {
 	b.forged = wire.Message{Op: wire.OpGranted, Key: b.field}
 	b.forged.Owner = b.issuedOwner()
 
-	// The token is that of the key's holder, a new one, or an earlier one. If the drawn kind does not exist, it is new.
+	// Use the current holder's token, a new token or an earlier token. Fall back to a new token if the chosen kind is
+	// unavailable.
 	const holdersToken, newToken, earlierToken = 0, 1, 2
 	l := &s.Locks[key]
 	switch kind := oneOf(b, "byzantine.token", holdersToken, newToken, earlierToken); {
@@ -42,8 +42,8 @@ func (b *byzantine) unsolicited03(f fault.Fault) {
 	case kind == holdersToken && l.Held:
 		b.forged.Token = l.Token // Releasing this token would free a lock that is in use.
 	case kind == earlierToken && hasIssuedTokens:
-		// The client may know this token in any state: a caller holds it or has abandoned it, its grant or release is
-		// in flight, or it waits to be released as an orphan.
+		// On the client, this token could be in any state: held or abandoned by a caller, part of an in-flight grant or
+		// release, or queued for release as an orphan.
 		b.forged.Token = b.recentToken()
 	default:
 		s.Token++
@@ -55,17 +55,16 @@ func (b *byzantine) unsolicited03(f fault.Fault) {
 	b.write(wire03.Append(b.out, &b.forged))
 }
 
-// issuedOwner draws the owner for a forged grant on b.conn. Usually it is one that the client has written, because a
-// client releases an orphan only if it generated the owner itself (rule held-grant in client/POLICY.md). It favors
-// the client's first owner, whose acquire has most likely ended. Sometimes it draws an owner that only resembles one of
-// the client's.
+// issuedOwner picks the owner for a forged grant on b.conn. It usually picks an owner the client has used, because a
+// client releases an orphan only if it generated the owner itself (rule held-grant in client/POLICY.md). It favors the
+// client's first owner, whose acquire has most likely finished. Sometimes it returns a slightly altered owner instead.
 func (b *byzantine) issuedOwner() uint64 {
 	c := int(b.clients.dialers[b.conn].client)
 	cl := &b.clients.all[c]
 	first, last := cl.firstOwner, cl.lastOwner
 	if !cl.hasOwners {
-		// The client has written no acquire yet, but one may be waiting for the handshake. This guesses its owner. A
-		// wrong guess does no harm: it is just an owner that the client does not know.
+		// The client has not written an acquire yet, but one may be waiting for the handshake, so guess its owner. A
+		// wrong guess is harmless: the client just sees an unknown owner.
 		return b.ownerBase(c) + 1
 	}
 
@@ -80,8 +79,9 @@ func (b *byzantine) issuedOwner() uint64 {
 	return first
 }
 
-// forgeOwnGrant sets the key and token of b.forged to those of the latest grant of one of the client's callers. It
-// prefers a grant that two callers have received. If no caller has had a grant, it changes nothing and returns false.
+// forgeOwnGrant picks one of the client's callers and copies the key and token of its latest grant into b.forged. It
+// prefers a grant that was given to two callers. If no caller has received a grant, it changes nothing and returns
+// false.
 func (b *byzantine) forgeOwnGrant() bool {
 	w := b.clients.workload
 	client := int(b.clients.dialers[b.conn].client)
@@ -101,15 +101,15 @@ func (b *byzantine) forgeOwnGrant() bool {
 	return true
 }
 
-// recentToken draws one of the latest tokens of the server. Consecutive grants are 1+TokenStep apart. If the server has
-// also skipped tokens at random, the result may be one of those.
+// recentToken picks one of the server's recent tokens at random. It assumes that grants are 1+TokenStep apart, so if
+// the server also left random gaps, the result may be a token that was never granted.
 func (b *byzantine) recentToken() uint64 {
 	back := uint64(b.choose("byzantine.recent-token", b.servers.recentTokens()))
 	return b.servers.server.Token - back*(1+b.p.Server.TokenStep)
 }
 
-// sendReleaseReply sends "released" or "not found" for a recent token and any key. The real release of that token may
-// be in flight, finished or yet to come.
+// sendReleaseReply sends "released" or "not found" for a recent token and a random key. The token's real release may be
+// in flight, already finished or not yet started.
 func (b *byzantine) sendReleaseReply() {
 	b.injectHere(fault.ByzantineReleaseReply)
 	b.forged = wire.Message{Op: oneOf(b, "byzantine.op", wire.OpNotFound, wire.OpReleased)}
@@ -120,10 +120,9 @@ func (b *byzantine) sendReleaseReply() {
 	b.write(wire03.Append(b.out, &b.forged))
 }
 
-// answerCheck carries out the fault ByzantineFalseLeader, which the caller has injected. A leader check is a release
-// that frees nothing, and that only the leader can commit and answer. answerCheck answers it at once, so that any node
-// passes for the leader. The node then handles the check as usual, so the client gets a second answer from a real
-// leader.
+// answerLeaderCheck implements the ByzantineFalseLeader fault, which the caller has already recorded. A leader check is
+// a no-op release that only the leader can commit, so replying to it immediately makes any node look like the leader.
+// The node then processes the request as usual, so if it really is the leader, the client gets two replies.
 func (b *byzantine) answerCheck(conn int32, check *wire.Message) {
 	b.conn = conn
 	b.forged = *check

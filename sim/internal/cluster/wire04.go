@@ -9,10 +9,10 @@ import (
 	"ticketing/model/wire04"
 )
 
-// On wire 0.4, a reply names only the ID of its request. The cluster gives each acquire frame an owner of its own, and
-// adds to each reply the key, owner or token of its request, so that a trace reads the same on both wires.
+// A wire 0.4 reply identifies its request only by ID. To make traces look the same for both wire formats, the cluster
+// assigns each acquire frame a unique owner and annotates each reply with its request's key and owner or token.
 //
-// In this file a slot is not a slot of the event queue, but the index by which wire 0.4 names a node.
+// In this file, "slot" means a wire 0.4 node index, not an event queue slot.
 
 var dialect04 = dialect{
 	parseRequest: func(offset uint64, data []byte, m *wire.Message) (int, error) {
@@ -33,25 +33,25 @@ var dialect04 = dialect{
 	unsolicited:   (*byzantine).unsolicited04,
 }
 
-// A numberedRequest is a request of wire 0.4 that a client has written. The cluster keeps them all, to look up what the
-// ID in a reply stands for. They are not part of the state encoding, since no model checking is done on wire 0.4.
+// A numberedRequest is a wire 0.4 request written by a client. The cluster keeps every request so that it can resolve
+// the IDs in replies. They are left out of the state encoding because the model checker does not use wire 0.4.
 type numberedRequest struct {
 	at framePosition
 	wire.Message
 }
 
-// addRequest records that a client writes the request m at a position. A request of wire 0.4 has no owner, so
-// addRequest makes one up for an acquire.
+// addRequest records that a client wrote request m at the given position. Wire 0.4 has no owner field, so addRequest
+// assigns each acquire a synthetic owner.
 func (e *env) addRequest(at framePosition, m wire.Message) {
 	m.Key = bytes.Clone(m.Key)
 	if m.Op == wire.OpAcquire {
-		// The caller enters this owner in e.owners, so the next acquire gets the next number.
+		// The caller adds this owner to e.owners, so the next acquire gets the next number.
 		m.Owner = uint64(len(e.owners)) + 1
 	}
 	e.requests = append(e.requests, numberedRequest{at, m})
 }
 
-// ownerAt returns the owner that addRequest gave to the frame at a position, or 0.
+// ownerAt returns the owner that addRequest assigned to the frame at the given position, or 0.
 func (e *env) ownerAt(at framePosition) uint64 {
 	for _, r := range slices.Backward(e.requests) {
 		if r.at == at {
@@ -61,8 +61,7 @@ func (e *env) ownerAt(at framePosition) uint64 {
 	return 0
 }
 
-// requestOf returns the request with the given ID on a connection, or the zero Message. If the client has used the ID
-// more than once, it returns the latest.
+// requestOf returns the most recent request with the given ID on conn, or the zero Message if there is none.
 func (e *env) requestOf(conn dialer, id uint64) wire.Message {
 	for _, r := range slices.Backward(e.requests) {
 		if r.at.dialer == conn && r.ID == id {
@@ -72,9 +71,9 @@ func (e *env) requestOf(conn dialer, id uint64) wire.Message {
 	return wire.Message{}
 }
 
-// parseReply04 is the parseReply of dialect04. A node first sends the challenge, then its verdict on the client's
-// digest, and then replies. parseReply04 adds to a reply what it would contain on wire 0.3: the key and the owner or
-// token of its request, or the address of the node that it names.
+// parseReply04 implements dialect.parseReply for wire 0.4, where a node sends the challenge, then the authentication
+// result, then replies. It fills in the fields a reply would have on wire 0.3: the request's key and owner or token, or
+// the leader's address.
 func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int, error) {
 	switch at.offset {
 	case 0:
@@ -90,8 +89,8 @@ func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int,
 	request := e.requestOf(at.dialer, m.ID)
 	err = wire04.CheckReply(m, request.Op, e.p.Nodes)
 	if err == wire04.ErrKind && request.ID == 0 {
-		// A reply of the wrong kind, such as a grant for a release, is malformed. But no request has this ID, so no
-		// kind is wrong: the reply is well-formed and merely matches nothing.
+		// ErrKind means the reply does not fit its request, such as a grant for a release. Here no request has this ID,
+		// so the reply is unmatched rather than malformed.
 		err = nil
 	}
 	if err != nil {
@@ -105,7 +104,7 @@ func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int,
 	case wire.OpReleased, wire.OpNotFound:
 		m.Key, m.Token = request.Key, request.Token
 	case wire.OpMoved, wire.OpNotice:
-		m.Text = []byte("nobody") // This stands for the address if the reply names no node.
+		m.Text = []byte("nobody") // placeholder address for a reply with no leader hint
 		if m.Slot != wire04.NoSlot {
 			m.Text = []byte(e.advertisedAddrs()[m.Slot])
 		}
@@ -114,7 +113,7 @@ func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int,
 	return n, nil
 }
 
-// badChallenges04 returns challenges with one wrong byte before the nonce: in the name, version, mode or slot.
+// badChallenges04 returns challenges that each have one corrupted byte in the name, version, mode or slot field.
 func badChallenges04() (all [][]byte) {
 	for at := range wire04.ChallengeSize - wire04.NonceSize {
 		bad := wire04.Append(nil, &wire.Message{Op: wire.OpChallenge, Text: make([]byte, wire04.NonceSize)})

@@ -16,72 +16,76 @@ import (
 type callerState uint8
 
 const (
-	thinking      callerState = iota // the turn starts an acquire
-	acquiring                        // the turn, if one is scheduled, cancels the acquire
-	holding                          // the turn releases or abandons the lock
-	releasing                        // the turn, if one is scheduled, cancels a release or starts another
-	recovering                       // the turn makes a call of the recovery phase
-	closing                          // the turn closes the client, whose callers have all finished
-	closingAgain                     // the turn closes the client again, then tries to acquire
-	finished                         // there are no more turns
-	acquiringLate                    // the turn starts an acquire, although the client has been closed
+	thinking      callerState = iota // start an acquire
+	acquiring                        // cancel the pending acquire, if a turn is scheduled
+	holding                          // release or abandon the lock
+	releasing                        // cancel a pending release or start another, if a turn is scheduled
+	recovering                       // make the next recovery-phase call
+	closing                          // close the client, now that all its callers have finished
+	closingAgain                     // close the client a second time, then try to acquire
+	finished                         // no more turns
+	acquiringLate                    // start an acquire even though the client is closed
 )
 
 // workload drives the callers of all clients.
 //
-// Every call takes the same course. The workload starts an event and an input for it, and completes both. It emits the
-// event with inject, which also counts the fault that the call stands for, if that is not fault.None. Then it passes
-// the input to the client with clients.step. The outcome comes back through completed, in that step or a later one.
+// Every call follows the same sequence:
+//
+//  1. The workload builds a trace event and a client input.
+//  2. inject emits the event and counts the fault that caused the call, if any.
+//  3. clients.step passes the input to the client.
+//  4. completed receives the outcome, in the same step or a later one.
 type workload struct {
 	component `state:"own"`
 	clients   *clients `state:"own"`
 	nemesis   *nemesis `state:"own"`
 	all       []caller
 	perClient int                   `state:"config"` // see Params.allCallers
-	working   [trace.MaxClients]int // how many callers of each client have not finished; it lapses once that is closed
-	retired   []tag                 // the tags of the latest acquires that may still be written, if they are tagged
+	working   [trace.MaxClients]int // unfinished callers per client; not maintained once the client is closed
+	retired   []tag                 // tags of recently returned acquires whose requests may still be written
 
-	rest     rest     `state:"unused: only a guest rests"`
+	rest     rest     `state:"unused: only guests have idle periods"`
 	recovery recovery `state:"unused: no scope has a recovery phase"`
 }
 
-// A caller works in rounds: it thinks, acquires a lock, holds it and releases it.
+// A caller simulates application code using a client. In each round it waits for a think time, then acquires, holds and
+// releases a lock.
 type caller struct {
 	state      callerState
-	left       int16  // remaining acquires, in a scope
+	left       int16  // remaining acquires; used only in model checker scopes
 	key        int16  // key of the latest acquire, as an index into Params.Keys
-	open       uint8  // the calls that have not returned: bit i stands for part i of the round
-	willRepeat bool   // the caller will release the lock once more when its open releases have returned
-	repeating  bool   // the releases have returned, and the repeated release is scheduled or under way
-	joins      uint8  // how many more releases the caller will start while one is open
-	unsent     uint8  // how many acquires since the latest grant were not sent, up to maxDoublings
+	open       uint8  // bitmask of pending calls, indexed by trace.PartAcquire, trace.PartRelease, etc.
+	willRepeat bool   // release the lock again after the pending releases return
+	repeating  bool   // the repeated release is scheduled or in progress
+	joins      uint8  // number of concurrent releases still to start
+	unsent     uint8  // number of NotSent acquires since the last grant, capped at maxDoublings
 	token      uint64 // token of the latest grant
 
 	client int        `state:"config"`
-	index  int        `state:"config"`       // position among the callers of the client
+	index  int        `state:"config"`       // index among the client's callers
 	lease  uint32     `state:"unused: tags"` // lease of the latest acquire in milliseconds, rounded up to whole seconds
 	until  clock.Time `state:"report"`       // end of the lease on the client's clock; used only by hitGrantProbes
 
-	keeps   bool `state:"unused: no scope has a recovery phase"` // the recovery phase is to release the latest grant
-	written bool `state:"unused: tags"`                          // the request of the latest acquire has been written
+	keeps   bool `state:"unused: no scope has a recovery phase"` // the grant is kept for the recovery phase to release
+	written bool `state:"unused: tags"`                          // the latest acquire's request has been written
 
-	// cancelledBy is the fault that has scheduled the cancel of the open acquire, if that is not fault.Cancel.
+	// cancelledBy is the fault that scheduled the pending acquire's cancellation. The zero value means fault.Cancel.
 	cancelledBy fault.Fault `state:"unused: preemption"`
 
-	// returned is like open, for the calls of the latest round that have returned.
+	// returned is a bitmask of the calls in the latest round that have returned. It uses the same bits as open.
 	returned uint8 `state:"unused: no scope cancels late"`
 }
 
-// openReleases returns the bits of v.open that stand for releases.
+// openReleases returns the bitmask of v's pending releases.
 func (v *caller) openReleases() uint8 { return v.open &^ (1 << trace.PartAcquire) }
 
-// isOpenRelease reports whether the given part of the round of v is a release that has not returned.
+// isOpenRelease reports whether part identifies one of v's pending releases.
 func (v *caller) isOpenRelease(part int) bool { return v.openReleases()&(1<<part) != 0 }
 
-// isInRound reports whether v has an open call or holds a lock.
+// isInRound reports whether v has a pending call or holds a lock.
 func (v caller) isInRound() bool { return v.open != 0 || v.state == holding }
 
-// isIdle reports whether v has no open call, and is waiting for the turn in which it makes its next ordinary one.
+// isBetweenCalls reports whether v has no pending call and is waiting to make its next regular call.
 func (v *caller) isIdle() bool {
 	switch v.state {
 	case thinking, holding, recovering, closing:
@@ -90,8 +94,8 @@ func (v *caller) isIdle() bool {
 	return false
 }
 
-// releaseOp returns the call to which a release frame of client c belongs: the first open release of that key and
-// token. It returns 0 if no caller is releasing that grant, as when the client releases an orphan.
+// releaseOp matches a release frame to a call. It returns client c's first pending release with the given key and
+// token, or 0 if there is none, as when the client releases an orphaned grant on its own.
 func (w *workload) releaseOp(c int, key int16, token uint64) trace.OpID {
 	for k := range w.perClient {
 		v := w.of(c, k)
@@ -114,7 +118,7 @@ func (w *workload) reset() {
 	}
 }
 
-// start schedules the first turn of every caller, apart from those that only the recovery phase needs.
+// start schedules the first turn of every caller, except the extra callers reserved for the recovery phase.
 func (w *workload) start() {
 	for c := range w.p.Clients {
 		w.working[c] = w.p.Callers
@@ -125,20 +129,20 @@ func (w *workload) start() {
 	}
 }
 
-// of returns caller k of client c.
+// of returns client c's k'th caller.
 func (w *workload) of(c, k int) *caller { return &w.all[c*w.perClient+k] }
 
-// slotOf returns the slot of the event queue that holds the next turn of v.
+// slotOf returns the event queue slot for v's next turn.
 func (w *workload) slotOf(v *caller) int {
 	return w.firstSlot[callerTurn] + v.client*w.perClient + v.index
 }
 
-// schedule gives v its next turn after a delay. That replaces any turn that v had.
+// schedule schedules v's next turn after a delay, replacing any turn already scheduled.
 func (w *workload) schedule(v *caller, delay Window) { w.arm(w.slotOf(v), delay) }
 
-// act takes the turn of v.
+// act runs v's turn.
 func (w *workload) act(v *caller) {
-	// During a rest, the callers finish their rounds, but none starts a new one or closes its client.
+	// During an idle period, callers finish their current rounds but do not start new ones or close their clients.
 	if v.state == thinking || v.state == closing {
 		if postponed := w.postponeForRest(v); postponed {
 			return
@@ -169,8 +173,8 @@ func (w *workload) act(v *caller) {
 
 // startRound starts an acquire, unless the workload is over or the caller closes its client instead.
 func (w *workload) startRound(v *caller) {
-	// A seed always confirms. A replay that has used up its recorded draws does not, so a recording that the shrinker
-	// has cut short is not followed by thousands of further operations.
+	// confirm always succeeds in a seeded run but fails once a replay runs out of recorded draws. This keeps a
+	// recording truncated by the shrinker from running thousands more operations.
 	if w.opsLeft > 0 && !w.confirm("caller.go-on") {
 		w.opsLeft = 0
 	}
@@ -191,16 +195,16 @@ func (w *workload) startRound(v *caller) {
 	}
 }
 
-// hasWork reports whether v may start another round. In a scope each caller has its own count of rounds. In any other
-// run all callers share Params.Ops.
+// hasWork reports whether v may start another round. In a model checker scope, each caller has its own round limit.
+// Otherwise all callers share the Params.Ops budget.
 func (w *workload) hasWork(v *caller) bool { return v.left > 0 || w.opsLeft > 0 }
 
-// mayClose reports whether a fault may close a client before its callers are done. That is allowed only near the end of
-// the workload, because a closed client stays closed, and a long run would be cut short.
+// mayClose reports whether a fault may close a client before its callers are done. Clients never reopen, so this is
+// allowed only near the end of the workload, where it cannot cut a long run short.
 func (w *workload) mayClose() bool { return w.opsLeft <= 100 }
 
-// acquire makes v call Acquire, with a key, a wait and a lease that it draws. Faults may give the call a deadline or a
-// context that is already done, and may cancel it later.
+// acquire makes v call Acquire with a random key, wait and lease. Faults may add a deadline, pass a context that is
+// already done, or cancel the call later.
 func (w *workload) acquire(v *caller) {
 	p := &w.p.Workload
 	v.left = max(0, v.left-1)
@@ -224,22 +228,22 @@ func (w *workload) acquire(v *caller) {
 		e.Deadline = w.endContext(v, in)
 	}
 	if w.draws(fault.Cancel) {
-		// This fault is injected only in that turn, because the acquire may return first.
+		// Schedule the cancellation but do not record the fault yet, because the acquire may return first.
 		w.schedule(v, p.CancelIn)
 	}
 	w.inject(injected)
 	w.clients.step(v.client)
 }
 
-// deadlineIn returns the Input.Deadline for a call of v that is to end the given time from now.
+// deadlineIn converts a relative deadline into an Input.Deadline on the clock of v's client.
 func (w *workload) deadlineIn(v *caller, fromNow clock.Time) clock.Time {
-	// In an input, 0 means that there is no deadline. So one that happens to fall on 0 is moved to just before it.
+	// Zero means "no deadline", so use -1 if the deadline happens to be exactly 0.
 	return cmp.Or(w.clients.local(v.client)+fromNow, -1)
 }
 
-// endContext makes the context of a call of v done already. It draws whether the context has been cancelled or has
-// timed out, as that of a deferred release often has. If it has timed out, endContext returns the time to the deadline,
-// which is negative. Otherwise it returns 0.
+// endContext gives the call a context that is already done, as often happens with a deferred release. It randomly
+// chooses between a cancelled context and an expired one. It returns the relative deadline, which is negative for an
+// expired context and 0 for a cancelled one.
 func (w *workload) endContext(v *caller, call *adapter.Input) (deadline clock.Time) {
 	call.Cancelled = true
 	if w.p.Traits.Deadlines && w.choose("caller.timed-out", 2) == 1 {
@@ -249,20 +253,21 @@ func (w *workload) endContext(v *caller, call *adapter.Input) (deadline clock.Ti
 	return deadline
 }
 
-// tagged reports whether each acquire gets a unique tag, that is, a key and lease that no other open acquire of its
-// client has. This is needed if the client cannot say which call a frame belongs to, and a scenario can also ask for
-// it.
+// tagged reports whether each acquire gets a tag: a (key, lease) pair that is unique among its client's pending
+// acquires. Tags are required if the client cannot report which call a frame belongs to. A scenario can also request
+// them.
 func (w *workload) tagged() bool {
 	return w.p.Workload.Tags || w.clients.all[0].process.attributor == nil
 }
 
-// beginAcquire opens an acquire of v.key, with a wait and a lease in milliseconds. It returns the event AcquireCalled
-// and the input for the client. Its caller may add to both, and must then emit the event and step the client.
+// beginAcquire prepares an acquire of v.key with the given wait and lease, in milliseconds. It returns the
+// AcquireCalled event and the client input. The calling code may modify both, and must then emit the event and step the
+// client.
 func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *adapter.Input) {
 	v.lease = trace.RoundUpToSeconds(lease)
 	if w.tagged() {
-		// The frame must carry exactly the lease of the tag, and it is unknown how this client would round a fraction
-		// of a second. So it is given times that need no rounding.
+		// Pass durations that need no rounding. The lease in the frame must match the tag exactly, and we do not know
+		// how this client rounds fractional seconds.
 		v.lease = w.uniqueLease(v.tag())
 		lease = v.lease
 		wait = w.p.Traits.Wire.Wait(wait)
@@ -286,8 +291,8 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *a
 	return e, in
 }
 
-// drawWaitAndLease draws the times of an acquire, in milliseconds. The wait is all, an eighth or none of WaitsMax, but
-// at least WaitsMin. The lease is one of four evenly spaced values from LeaseMin to LeaseMax.
+// drawWaitAndLease returns a random wait and lease, in milliseconds. The wait is WaitsMax, WaitsMax/8 or 0, but at
+// least WaitsMin. The lease is one of four evenly spaced values from LeaseMin to LeaseMax.
 func (w *workload) drawWaitAndLease() (wait, lease uint32) {
 	p := &w.p.Workload
 	wait = p.WaitsMax
@@ -306,7 +311,7 @@ func (w *workload) drawWaitAndLease() (wait, lease uint32) {
 	return max(wait, p.WaitsMin), lease
 }
 
-// cancel makes v cancel the call that is the given part of its round. The trace names f as the fault that causes this.
+// cancel makes v cancel the call identified by part. The trace attributes the cancellation to fault f.
 func (w *workload) cancel(v *caller, part int, f fault.Fault) {
 	op := trace.OpOf(v.index, part)
 	w.clients.begin(trace.CancelCalled, v.client).Op = op
@@ -316,9 +321,9 @@ func (w *workload) cancel(v *caller, part int, f fault.Fault) {
 	w.clients.step(v.client)
 }
 
-// maybeCancelLate may make v, which has no open call, cancel one that has returned. A real caller does that whenever
-// its context or abort signal covers more than the call. The client must ignore it: a listener that has outlived its
-// call would close a connection that other callers need.
+// maybeCancelLate may make v cancel a call that has already returned; v must have no pending calls. Real callers do
+// this whenever a context or abort signal outlives the call, and the client must ignore it. The fault catches leftover
+// cancellation handlers, which could close a connection that other callers need.
 func (w *workload) maybeCancelLate(v *caller) {
 	if v.returned == 0 || !w.draws(fault.LateCancel) {
 		return
@@ -327,11 +332,11 @@ func (w *workload) maybeCancelLate(v *caller) {
 	w.cancel(v, w.chooseWhere("caller.which-returned", trace.NumParts, hasReturned), fault.LateCancel)
 }
 
-// endHold makes v release its lock, or abandon it to expire. Before a release it draws what else v will do: start more
-// releases while this one is open, cancel one, or release once more after all have returned.
+// endHold makes v either release its lock or abandon it and let it expire. Before releasing, it randomly decides
+// whether v will also start concurrent releases, cancel a release, or release again after they all return.
 func (w *workload) endHold(v *caller) {
 	p := &w.p.Workload
-	if w.recovery.isUnderWay() { // Nothing is to disturb this release.
+	if w.recovery.isUnderWay() { // Inject no caller faults during recovery.
 		v.state = releasing
 		w.release(v, trace.PartRelease, fault.None)
 		return
@@ -357,8 +362,8 @@ func (w *workload) endHold(v *caller) {
 	w.release(v, trace.PartRelease, cause)
 }
 
-// release makes v call Release, as the given part of its round. If the release is an extra one, f is the fault that
-// causes it. For the ordinary release of a round, f is fault.None.
+// release makes v call Release; part identifies the call within v's round. f is the fault that caused an extra release,
+// or fault.None for a regular one.
 func (w *workload) release(v *caller, part int, f fault.Fault) {
 	v.open |= 1 << part
 	op := trace.OpOf(v.index, part)
@@ -373,7 +378,7 @@ func (w *workload) release(v *caller, part int, f fault.Fault) {
 	in.Grant = trace.OpOf(v.index, trace.PartAcquire)
 	in.Token = v.token
 
-	// An event names one fault at most, so only an ordinary release can get a context that is done.
+	// An event can record only one fault, so DoneContext applies only to regular releases.
 	if f == fault.None && !w.recovery.isUnderWay() && w.draws(fault.DoneContext) {
 		f = fault.DoneContext
 		w.endContext(v, in)
@@ -382,24 +387,24 @@ func (w *workload) release(v *caller, part int, f fault.Fault) {
 	w.clients.step(v.client)
 }
 
-// maybeScheduleJoinOrCancel gives v, which is about to start a release, a turn while that release is open. It needs one
-// if it has more releases to start, or if a fault makes it cancel one.
+// maybeScheduleJoinOrCancel schedules v to act again while its upcoming release is pending, either to start a
+// concurrent release or because a fault will cancel one.
 func (w *workload) maybeScheduleJoinOrCancel(v *caller) {
 	if v.joins > 0 || w.draws(fault.CancelRelease) {
 		w.schedule(v, w.p.Workload.CancelIn)
 	}
 }
 
-// joinOrCancel takes the turn of a caller that has an open release. It either joins that release, by starting another
-// of the same grant, or cancels one.
+// joinOrCancel runs v's turn while a release is pending. It either starts a concurrent release of the same grant (a
+// join) or cancels a pending release.
 func (w *workload) joinOrCancel(v *caller) {
-	if v.joins == 0 { // Then the turn was scheduled for a cancellation.
+	if v.joins == 0 { // With no releases left to start, this turn must be a cancellation.
 		w.cancelRelease(v)
 		return
 	}
 
-	// A release may also be cancelled between two joins, but not the only open one. Its return would end the round, and
-	// leave nothing to join.
+	// Sometimes cancel a release before starting the next, but never the only pending one. That would end the round
+	// before the remaining releases could start.
 	if bits.OnesCount8(v.openReleases()) > 1 && w.draws(fault.CancelRelease) {
 		w.schedule(v, w.p.Workload.CancelIn)
 		w.cancelRelease(v)
@@ -409,7 +414,7 @@ func (w *workload) joinOrCancel(v *caller) {
 	v.joins--
 	w.maybeScheduleJoinOrCancel(v)
 
-	// A part is free, because a round has at most 1+JoinsMax releases at a time.
+	// Find an unused part number. One must exist, because at most 1+JoinsMax releases are pending at a time.
 	part := trace.PartRelease
 	for v.isOpenRelease(part) {
 		part++
@@ -417,14 +422,14 @@ func (w *workload) joinOrCancel(v *caller) {
 	w.release(v, part, fault.JoinRelease)
 }
 
-// cancelRelease draws one of the open releases of v and cancels it.
+// cancelRelease cancels one of v's pending releases at random.
 func (w *workload) cancelRelease(v *caller) {
 	part := w.chooseWhere("caller.which-release", trace.NumParts, v.isOpenRelease)
 	w.cancel(v, part, fault.CancelRelease)
 }
 
-// completed handles the effect with which client c returns from a call. It emits OutcomeReached, and lets the caller
-// proceed. If no such call is open, it only emits the event, and an invariant reports the error.
+// completed handles a call result from client c. It emits OutcomeReached and lets the caller proceed. If the result
+// matches no pending call, it only emits the event and leaves the invariant checker to report the error.
 func (w *workload) completed(c int, result *adapter.Effect) {
 	if !result.Outcome.Valid() {
 		breach("a call returns an unknown outcome")
@@ -437,10 +442,10 @@ func (w *workload) completed(c int, result *adapter.Effect) {
 	e.Cause = result.Cause
 	e.Token = result.Token
 	e.Lease = result.Lease
-	e.Deadline = result.Valid // This is how much longer the client says that a grant is valid.
+	e.Deadline = result.Valid // the grant's remaining validity, according to the client
 	e.Tries = result.Tries
 	if v != nil && result.Outcome == trace.Granted && result.Lease == 0 {
-		// A client need not report the lease of a grant. The server grants the one that was asked for.
+		// Reporting the lease is optional. Default to the requested lease, which is what the server grants.
 		e.Lease = v.lease
 	}
 	w.emit()
@@ -460,8 +465,8 @@ func (w *workload) completed(c int, result *adapter.Effect) {
 	}
 }
 
-// findOpenCall returns the caller of client c that has the acquire or release op open, and which part of its round op
-// is. It returns nil if no caller has.
+// findOpenCall looks up op among client c's pending acquires and releases. It returns the caller and the call's part
+// number within the round, or a nil caller if op is not pending.
 func (w *workload) findOpenCall(c int, op trace.OpID) (v *caller, part int) {
 	if op == 0 || op >= trace.OpOf(w.perClient, 0) {
 		return nil, 0
@@ -474,7 +479,7 @@ func (w *workload) findOpenCall(c int, op trace.OpID) (v *caller, part int) {
 	return v, part
 }
 
-// acquireReturned lets v proceed after its acquire has returned: it holds the lock, or pauses before its next round.
+// acquireReturned handles the result of v's acquire: v either holds the lock or waits before trying again.
 func (w *workload) acquireReturned(v *caller, result *adapter.Effect) {
 	if w.tagged() && v.mayWriteAfter(result.Outcome) {
 		w.retire(v.tag())
@@ -486,10 +491,10 @@ func (w *workload) acquireReturned(v *caller, result *adapter.Effect) {
 	}
 }
 
-// beginHold lets v hold the lock that it has been granted with the given token, and schedules the release.
+// beginHold records that v was granted a lock with the given token and schedules the release.
 func (w *workload) beginHold(v *caller, token uint64) {
 	v.unsent = 0
-	mayRelease := w.mayRelease(v.client, token) // This must be asked before v has the token too.
+	mayRelease := w.mayRelease(v.client, token) // Check before setting v.token, which would match itself.
 	v.state = holding
 	v.token = token
 	w.hitGrantProbes(v)
@@ -505,8 +510,8 @@ func (w *workload) beginHold(v *caller, token uint64) {
 	}
 }
 
-// releaseReturned lets v proceed after one of its releases has returned. Once all have, v ends its round, unless it is
-// to release the lock once more.
+// releaseReturned handles the result of one of v's releases. When none are left pending, v ends its round or, if
+// willRepeat is set, releases the lock again.
 func (w *workload) releaseReturned(v *caller, outcome trace.Outcome) {
 	if v.open != 0 {
 		return
@@ -519,15 +524,15 @@ func (w *workload) releaseReturned(v *caller, outcome trace.Outcome) {
 		return
 	}
 
-	// The release has to wait for a later turn, because the client is still in its step and cannot take an input.
+	// Defer the repeated release to a later turn, because the client cannot accept input in the middle of a step.
 	v.willRepeat = false
 	v.repeating = true
 	v.state = holding
 	w.schedule(v, w.p.Workload.CancelIn)
 }
 
-// mayRelease reports whether a caller of client c that has just been granted a token may release it. A Byzantine node
-// can grant one token twice, and a client without the trait RepeatedRelease must not be asked to release it twice.
+// mayRelease reports whether client c may be asked to release a newly granted token. A Byzantine node can grant the
+// same token twice, but only clients with the RepeatedRelease trait support releasing it twice.
 func (w *workload) mayRelease(c int, token uint64) bool {
 	if w.p.Traits.RepeatedRelease {
 		return true
@@ -540,14 +545,13 @@ func (w *workload) mayRelease(c int, token uint64) bool {
 	return true
 }
 
-// maxDoublings is how many times the pause of a caller can double while its acquires are not sent.
+// maxDoublings limits how many times a caller's retry delay doubles after NotSent acquires.
 const maxDoublings = 5
 
-// backOff ends the round of v, whose acquire has failed, and makes it pause before the next. The pause doubles with
-// each acquire that was not sent. Such calls can fail at once, so they would otherwise use up Params.Ops during one
-// outage.
+// backOff ends v's round after a failed acquire and delays the next round. The delay doubles with each NotSent outcome,
+// because such calls can fail immediately and would otherwise exhaust Params.Ops in a single outage.
 func (w *workload) backOff(v *caller, outcome trace.Outcome) {
-	// In a scope opsLeft is always 0, so the pause does not grow there, and the count adds no states.
+	// opsLeft is always 0 in a model checker scope, so v.unsent stays 0 and does not enlarge the state space.
 	if outcome == trace.NotSent && w.opsLeft > 0 {
 		v.unsent = min(v.unsent+1, maxDoublings)
 	}
@@ -555,8 +559,8 @@ func (w *workload) backOff(v *caller, outcome trace.Outcome) {
 	w.endRound(v, Window{Min: retry.Min << v.unsent, Max: retry.Max << v.unsent})
 }
 
-// endRound ends the round of v and schedules its next one after a delay. If no work is left, or the client is being
-// closed, v finishes instead.
+// endRound ends v's round and schedules the next one after a delay. If no work is left or the client is closing, v
+// finishes instead.
 func (w *workload) endRound(v *caller, delay Window) {
 	v.joins = 0
 	v.repeating = false
@@ -569,8 +573,8 @@ func (w *workload) endRound(v *caller, delay Window) {
 	w.schedule(v, delay)
 }
 
-// finish handles a caller that will start no further round. The last caller of a client to finish closes that client,
-// unless the recovery phase comes first.
+// finish stops v after its last round. When a client's last caller finishes, it advances the recovery phase if the run
+// has one, and otherwise closes the client.
 func (w *workload) finish(v *caller) {
 	w.stop(v)
 	w.working[v.client]--
@@ -583,25 +587,24 @@ func (w *workload) finish(v *caller) {
 	}
 }
 
-// stop takes the next turn away from v, and gives it no other.
+// stop marks v as finished and cancels its next turn.
 func (w *workload) stop(v *caller) {
 	v.state = finished
 	w.queue.Clear(w.slotOf(v))
 }
 
-// scheduleClose gives v a turn in which it closes its client, whose work is done.
+// scheduleClose schedules v to close its client, which has no work left.
 func (w *workload) scheduleClose(v *caller) {
 	v.state = closing
 	w.schedule(v, cmp.Or(w.p.Workload.CloseIn, w.p.Workload.Think))
 }
 
-// crashed abandons the open calls and held locks of client c, which has crashed. Its callers proceed to their next
-// round.
+// crashed abandons client c's pending calls and held locks after a crash. Its callers move on to their next round.
 func (w *workload) crashed(c int) {
 	w.recovery.clients[c] = trouble{}
 	for k := range w.perClient {
 		v := w.of(c, k)
-		v.returned, v.keeps = 0, false // The new incarnation knows nothing of these calls and grants.
+		v.returned, v.keeps = 0, false // The restarted process knows nothing about earlier calls and grants.
 		if v.isInRound() {
 			v.open = 0
 			v.willRepeat = false
@@ -610,13 +613,13 @@ func (w *workload) crashed(c int) {
 	}
 }
 
-// closeClient stops the idle callers of client c and calls its Close. If the client has no Close, its process is ended
-// instead. If the callers are not done yet, f is the fault that closes the client early. Otherwise f is fault.None.
+// closeClient stops any of client c's callers that are between calls and then calls Close, or terminates the process if
+// the client has no Close method. f is the fault that closed the client early, or fault.None if its callers were done.
 func (w *workload) closeClient(c int, f fault.Fault) {
 	w.clients.markClosing(c)
 	if !slices.ContainsFunc(w.clients.all, func(cl client) bool { return !cl.closing }) {
-		// The leases may outlast the clients by hours. That time is granted only now, because until then it would have
-		// to be simulated for a client that is stuck, and keeps waking up.
+		// Leases can outlive the clients by hours, so extend the quiescence deadline. Extending it before all clients
+		// are closing would mean simulating hours of wakeups whenever a client is stuck.
 		w.expectWorkUntil(w.queue.Now() + 2*clock.Time(w.p.Workload.LeaseMax)*clock.Millisecond)
 	}
 	for k := range w.perClient {
@@ -633,7 +636,7 @@ func (w *workload) closeClient(c int, f fault.Fault) {
 	}
 	w.callClose(c, trace.CloseCalled, f)
 
-	// A second Close is always left to caller 0, provided that it has nothing else to do.
+	// Only caller 0 ever calls Close a second time, and only if it has finished its work.
 	v := w.of(c, 0)
 	if v.state == finished && w.draws(fault.CloseAgain) {
 		v.state = closingAgain
@@ -641,8 +644,8 @@ func (w *workload) closeClient(c int, f fault.Fault) {
 	}
 }
 
-// stopCaller ends the rounds of an idle caller whose client is being closed. With the fault CallAfterClose, the caller
-// is unaware of the Close and makes one more call: the release of its lock if it has one, and otherwise an acquire.
+// stopCaller stops v, which is between calls, because its client is closing. Under the CallAfterClose fault, v instead
+// makes one more call: a release if it holds a lock, or an acquire otherwise.
 func (w *workload) stopCaller(v *caller) {
 	if !w.strikes(fault.CallAfterClose, nowhere) {
 		w.stop(v)
@@ -654,7 +657,7 @@ func (w *workload) stopCaller(v *caller) {
 	w.schedule(v, w.p.Workload.CancelIn)
 }
 
-// callClose calls Close on client c. It reports the call in an event of the given kind, which names f as its cause.
+// callClose calls Close on client c and emits an event of the given kind, attributed to fault f.
 func (w *workload) callClose(c int, kind trace.Kind, f fault.Fault) {
 	w.clients.begin(kind, c).Op = trace.CloseOp
 	w.inject(f)
@@ -663,7 +666,7 @@ func (w *workload) callClose(c int, kind trace.Kind, f fault.Fault) {
 	w.clients.step(c)
 }
 
-// closeAgain closes the client of v for the second time, which must have no effect, and then tries to use it.
+// closeAgain closes v's client a second time, which must have no effect, and then tries to use it.
 func (w *workload) closeAgain(v *caller) {
 	v.state = finished
 	w.callClose(v.client, trace.CloseRepeated, fault.CloseAgain)
@@ -672,7 +675,7 @@ func (w *workload) closeAgain(v *caller) {
 	}
 }
 
-// copyFrom gives w the state of src, for a clone of the cluster.
+// copyFrom copies src's state into w when the cluster is cloned.
 func (w *workload) copyFrom(src *workload) {
 	w.all = append(w.all[:0], src.all...)
 	w.retired = append(w.retired[:0], src.retired...)
@@ -680,8 +683,8 @@ func (w *workload) copyFrom(src *workload) {
 	w.rest, w.recovery = src.rest, src.recovery
 }
 
-// encode appends the state of the workload for the model checker. It includes the key, lease and token of a caller only
-// while they matter, so that states which differ only in what is left over from earlier rounds count as one.
+// encode appends the workload's state for the model checker. It includes a caller's key, lease and token only while
+// they matter, so that stale values from earlier rounds do not make equivalent states look different.
 func (w *workload) encode(e *encoder) {
 	for _, working := range w.working[:w.p.Clients] {
 		e.Uint(uint64(working))
@@ -698,7 +701,7 @@ func (w *workload) encode(e *encoder) {
 			e.Uint(uint64(v.key), uint64(v.lease))
 			e.Bool(v.written)
 		}
-		// With ByzantineOwnGrant, a node may repeat the latest grant of a caller even after its round has ended.
+		// Under ByzantineOwnGrant, the token still matters after the round ends, because a node may resend the grant.
 		if v.state == holding || v.state == releasing || w.enabled(fault.ByzantineOwnGrant) {
 			e.Uint(uint64(v.key), v.token)
 		}
