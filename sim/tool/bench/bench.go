@@ -1,13 +1,13 @@
-// Package bench measures what outages cost the callers of a client.
+// Package bench measures how outages affect a client's callers.
 //
-// The checks of package sim hold a client to the limits that it declares, and cannot say whether those are good. [Run]
-// can: it simulates one ordinary workload under each of a few outages, and counts what the callers got. The figures are
-// in simulated time and come from fixed seeds, so they are the same on every machine.
+// Package sim checks that a client stays within its declared limits, but not whether those limits are well chosen.
+// [Run] fills the gap by simulating a typical workload under several outages and measuring what callers experience. It
+// uses simulated time and fixed seeds, so the metrics are the same on every machine.
 //
-// In every run, two clients with their default options and eight callers each contend for eight keys on three nodes.
-// A message takes 1 to 10 ms. A caller thinks for up to 500 ms, waits 1 or 5 s for a lock, and holds it for up to
-// 200 ms. Leases last 10 s, and a few seconds more where acquires of one key have to be told apart. The outage begins
-// after 5 s and lasts 10 s, unless it is for good, and the callers stop after 30 s.
+// In every run, two clients with default options and eight callers each contend for eight keys on three nodes. Messages
+// take 1 to 10 ms. Each caller idles for up to 500 ms, waits up to 1 or 5 s for a lock, and holds it for up to 200 ms.
+// Leases last 10 s, plus a few seconds when needed to distinguish acquires for the same key. The outage starts at 5 s
+// and lasts 10 s, unless it is permanent. Callers stop at 30 s.
 package bench
 
 import (
@@ -30,7 +30,7 @@ import (
 	"ticketing/sim/tool/internal/worker"
 )
 
-// The number of seeds of each outage, counting from 0.
+// Number of seeds to run per outage, starting at seed 0.
 const (
 	coreSeeds = 40
 	slowSeeds = 8 // for a guest or a driver
@@ -38,25 +38,27 @@ const (
 
 // Options configures [Run].
 type Options struct {
-	// Adapter is the client. If it comes from sweep.Isolate, a client that hangs or crashes does not take Run with it.
+	// Adapter is the client to measure. Wrap it with sweep.Isolate to protect Run from client hangs and crashes.
 	Adapter *adapter.Adapter
-	// Workers is the number of simulations in parallel, at least 1. It does not change the figures.
+	// Workers is the number of concurrent simulations and must be at least 1. It does not affect the metrics.
 	Workers int
-	// Progress, if not nil, is called at the start and after each run, by one goroutine at a time.
+	// Progress, if not nil, is called at the start and after each run. It is never called concurrently.
 	Progress func(done, total uint64)
 }
 
-// A Row has the figures of one outage.
+// A Row holds the metrics for one outage.
 type Row struct {
-	// Outage is the name of a scenario. With a seed below Runs, it names one of the runs.
+	// Outage is the scenario name. To reproduce one of the runs, use this scenario with a seed less than Runs.
 	Outage string `json:"outage"`
 	Figures
-	// Broken lists the sorted IDs of all rules and guarantees that the client broke, and quiescence if it was still
-	// busy long after the callers had stopped. Breaking them may have improved its metrics.
+	// Broken lists the sorted IDs of the rules and guarantees the client violated. It includes "quiescence" if the
+	// client was still busy long after the callers stopped. Violations may make the metrics look better than they
+	// should.
 	Broken []string `json:"broken,omitempty"`
 }
 
-// A RunError reports a run that yields no figures, as when the client panics or the run reaches its step limit.
+// A RunError reports a run that could not be measured, for example because the client panicked or the run hit its step
+// limit.
 type RunError struct{ Result sim.Result }
 
 // Error names the run and its failure.
@@ -64,7 +66,8 @@ func (e *RunError) Error() string {
 	return fmt.Sprintf("seed %d of %s cannot be measured: %s", e.Result.Seed, e.Result.Scenario, e.Result.ID())
 }
 
-// Run returns one row for each outage. An error is that of ctx, a [*RunError], or one that wraps sweep.ErrWorker.
+// Run runs the benchmark and returns one row per outage. It can fail with the context's error, a [*RunError], or an
+// error wrapping sweep.ErrWorker.
 func Run(ctx context.Context, o Options) ([]Row, error) {
 	seeds := coreSeeds
 	if o.Adapter.Cost > 1 || o.Adapter.Driver != "" {
@@ -105,11 +108,11 @@ func (r *Row) add(m *measurement) {
 	r.Broken = slices.Compact(r.Broken)
 }
 
-// runAll returns the measurements in the order of the jobs. It starts no job after one has failed, so they end at or
-// soon after the first failure.
+// runAll runs the jobs and returns their measurements in order. Once a job fails, no new jobs start, so the results end
+// at or shortly after the first failure.
 func runAll(ctx context.Context, o Options, jobs []job) ([]measurement, error) {
 	results := make([]measurement, len(jobs))
-	var mu sync.Mutex // guards the next three variables, and the calls of Progress
+	var mu sync.Mutex // guards the next three variables and serializes calls to Progress
 	started, done, failed := 0, uint64(0), false
 
 	take := func() (i int, ok bool) {
@@ -151,7 +154,8 @@ func runAll(ctx context.Context, o Options, jobs []job) ([]measurement, error) {
 	return results[:started], err
 }
 
-// A job is one run. It is a [worker.Batch], so that a worker process sends back only the figures and not the trace.
+// A job is a single run. It implements [worker.Batch] so that the worker process sends back just the metrics rather
+// than the whole trace.
 type job struct {
 	Outage string
 	Seed   uint64
@@ -168,7 +172,7 @@ func init() {
 	gob.Register(measurement{})
 }
 
-// runOn runs j in the worker process of r, if it has one.
+// runOn runs j on r, using r's worker process if it has one.
 func (j job) runOn(r *worker.Runner) (measurement, error) {
 	if r.UsesWorker() {
 		m, crash, err := r.RunBatch(j)
@@ -178,7 +182,7 @@ func (j job) runOn(r *worker.Runner) (measurement, error) {
 		if crash == "" {
 			return m.(measurement), nil
 		}
-		// The process has ended. A single run finds out where, and whose fault that is.
+		// The process crashed. Retry through Runner.Run, which locates the crash and assigns blame.
 	}
 	return j.Run(r, nil).(measurement), nil
 }
@@ -194,8 +198,8 @@ func (j job) Run(r, _ *worker.Runner) any {
 	return measurement{Result: res, Figures: m.finish()}
 }
 
-// tolerated lists the violations after which a run goes on and is measured: a broken rule, and a call that hangs. It
-// does not accept a busy loop or a flood, which have their own IDs and abort the run.
+// tolerated lists the violations that do not prevent a run from being measured: broken rules and hung calls. Busy loops
+// and floods have separate IDs and still abort the run.
 var tolerated = func() spec.Known {
 	ids := []string{property.Quiescence}
 	for _, r := range rule.Contract {

@@ -8,21 +8,21 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// Figures are what the callers got in some runs of one outage. All are sums over those runs.
+// Metrics describes what callers experienced during one kind of outage. Every field is summed over all runs.
 type Figures struct {
 	Runs     int `json:"runs"`
-	Acquires int `json:"acquires"` // acquires that were called
+	Acquires int `json:"acquires"` // acquires started
 	Grants   int `json:"grants"`   // acquires that returned a lock
 
 	// Unanswered counts the acquires and releases that returned without a result from the server.
 	Unanswered int `json:"unanswered"`
 	// Hung counts the acquires and releases that never returned.
 	Hung int `json:"hung"`
-	// Locks counts the grants that the server made, whether or not a caller got them.
+	// Locks counts the grants issued by the server, whether or not they reached a caller.
 	Locks int `json:"locks"`
-	// Expired counts those that were left to their lease. Callers release every lock that they get.
+	// Expired counts the locks freed by lease expiry rather than by a release. Callers release every lock they receive.
 	Expired int `json:"expired"`
-	// Pauses adds up the longest time of each run in which the callers were at work and none got a lock.
+	// Pauses is the sum of each run's longest interval in which callers were active but none obtained a lock.
 	Pauses time.Duration `json:"pauses_ns"`
 	Dials  int           `json:"dials"`
 }
@@ -39,24 +39,24 @@ func (f *Figures) add(other Figures) {
 	f.Dials += other.Dials
 }
 
-// GrantsPerSecond divides the grants by the time in which the callers started acquires, which is 30 s per run.
+// GrantsPerSecond returns the average grant rate over the 30 s of each run during which callers start acquires.
 func (f *Figures) GrantsPerSecond() float64 {
 	return float64(f.Grants) / (float64(f.Runs) * scenario.OutageCallsEnd.Seconds())
 }
 
-// NoLock returns the number of acquires that got no lock, for whichever reason. That includes the reply T.
+// NoLock returns the number of acquires that did not obtain a lock for any reason, including a T (timed out) reply.
 func (f *Figures) NoLock() int { return f.Acquires - f.Grants }
 
-// NoLockPercent returns NoLock as a share of the acquires, from 0 to 100.
+// NoLockPercent returns NoLock as a percentage of all acquires, from 0 to 100.
 func (f *Figures) NoLockPercent() float64 { return 100 * float64(f.NoLock()) / float64(f.Acquires) }
 
-// Pause returns the longest pause between grants in the average run.
+// Pause returns the longest gap between grants, averaged over all runs.
 func (f *Figures) Pause() time.Duration { return f.Pauses / time.Duration(f.Runs) }
 
-// A meter derives the Figures of one run from its events.
+// A meter computes one run's Metrics from its events.
 type meter struct {
 	Figures
-	open      map[call]request // the calls that have not returned
+	open      map[call]request // calls in progress
 	lastGrant trace.Time
 }
 
@@ -65,10 +65,10 @@ type call struct {
 	op     trace.OpID
 }
 
-// A request is what the trace has shown of an open acquire. It is zero for a release.
+// A request tracks an acquire in progress. Releases use the zero value.
 type request struct {
-	owner  trace.Owner // of its latest frame
-	denied bool        // the client has read T or B for it
+	owner  trace.Owner // owner in the most recently written frame
+	denied bool        // the client read a T (timed out) or B (busy) reply
 }
 
 func newMeter() *meter { return &meter{open: map[call]request{}} }
@@ -119,21 +119,21 @@ func (m *meter) noteOutcome(e *trace.Event, r request) {
 	case e.Outcome == trace.NotSent, e.Outcome.InDoubt():
 		m.Unanswered++
 	case e.Outcome == trace.Expired, e.Outcome == trace.Refused:
-		// These outcomes do not say whether the server has denied the lock or the client has given up.
+		// The outcome alone does not show whether the server denied the lock or the client gave up.
 		if !r.denied {
 			m.Unanswered++
 		}
 	}
 }
 
-// endPause ends the time without a grant. What comes after the last acquire is no pause.
+// endPause ends the current gap between grants. Time after the callers stop acquiring does not count.
 func (m *meter) endPause(at trace.Time) {
 	at = min(at, scenario.OutageCallsEnd)
 	m.Pauses = max(m.Pauses, at-m.lastGrant)
 	m.lastGrant = at
 }
 
-// finish returns the figures once the run has ended.
+// finish returns the final metrics. Call it after the run ends.
 func (m *meter) finish() Figures {
 	m.endPause(scenario.OutageCallsEnd)
 	m.Runs = 1

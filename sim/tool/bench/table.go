@@ -6,14 +6,14 @@ import (
 	"text/tabwriter"
 )
 
-// WriteTable writes rows as a table for people, with a heading.
+// WriteTable writes rows as a human-readable table with a header line.
 func WriteTable(w io.Writer, rows []Row) error {
 	width := 0
 	for _, r := range rows {
 		width = max(width, len(r.Outage))
 	}
 
-	// The writer aligns every column to the right, so the names are padded here.
+	// The tabwriter right-aligns every column, so pad the names to keep them left-aligned.
 	t := tabwriter.NewWriter(w, 0, 0, 0, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(t, "%-*s\t  grants/s\t  acquires\t  no lock\t\t  unanswered\t  hung\t  expired\t  pause\t  dials\t\n",
 		width, "outage")

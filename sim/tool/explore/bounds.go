@@ -14,7 +14,7 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// paramsOf validates s, and returns the parameters of the scope that s names and resizes.
+// paramsOf validates s and returns its scope's parameters, with any size overrides in s applied.
 func paramsOf(s sim.Spec, a *adapter.Adapter) (cluster.Params, error) {
 	if !scenario.IsScope(s.Scenario) {
 		return cluster.Params{}, fmt.Errorf("explore: unknown scope %q", s.Scenario)
@@ -29,34 +29,34 @@ func paramsOf(s sim.Spec, a *adapter.Adapter) (cluster.Params, error) {
 		return cluster.Params{}, fmt.Errorf("explore: %w", err)
 	}
 
-	// A scope is a kind of scenario, and scenarios draw their parameters. The empty Replay answers every draw with 0,
-	// so the parameters are the same every time.
+	// Like any scenario, a scope draws its parameters from a source. An empty Replay returns 0 for every draw, which
+	// makes the parameters deterministic.
 	scope, _ := scenario.Find(s.Scenario)
 	return scope.Draw(&choice.Replay{}, a, s), nil
 }
 
-// A Size gives the bounds that are in effect in a search.
+// A Size describes the effective bounds of a search.
 type Size struct {
 	Nodes   int `json:"nodes"`
 	Keys    int `json:"keys"`
 	Clients int `json:"clients"`
-	Calls   int `json:"calls"`  // concurrent calls per client, which is its number of callers
-	Rounds  int `json:"rounds"` // how many times each caller tries to acquire a lock, one after the other
+	Calls   int `json:"calls"`  // concurrent calls (callers) per client
+	Rounds  int `json:"rounds"` // sequential acquire attempts per caller
 
-	// Faults lists the faults that have a budget. Any other fault is either off in the scope or, like a cancellation,
-	// may happen at every opportunity.
+	// Faults lists the faults that have a budget. All other faults are either disabled in the scope or, like
+	// cancellation, unlimited.
 	Faults []Budget `json:"faults"`
 }
 
 // A Budget limits how often a fault occurs on one path.
 type Budget struct {
-	// Fault is the name of a fault, or "nemesis". The nemesis is the part of the simulator that disrupts the cluster
-	// from outside, for example by changing the leader. Its faults share one budget, which limits how often it acts.
+	// Fault is a fault name or "nemesis". The nemesis is the simulator component that disrupts the cluster from
+	// outside, for example by changing the leader. All of its faults share one budget.
 	Fault string `json:"fault"`
 	Max   int    `json:"max"`
 }
 
-// SizeOf returns the size of the scope that s names and resizes, or an error if [Run] would reject s.
+// SizeOf returns the bounds of the scope in s after applying any overrides, or an error if [Run] would reject s.
 func SizeOf(s sim.Spec) (Size, error) {
 	p, err := paramsOf(s, core.Default)
 	if err != nil {
@@ -73,13 +73,13 @@ func SizeOf(s sim.Spec) (Size, error) {
 	}, nil
 }
 
-// IsLarge reports whether the named scope has too many states to be searched after every change.
+// IsLarge reports whether the named scope is too large to search after every code change.
 func IsLarge(scope string) bool {
 	s, ok := scenario.Find(scope)
 	return ok && s.Large
 }
 
-// About returns one line on the named scope, or "" if there is none.
+// About returns a one-line description of the named scope, or "" if there is no such scope.
 func About(scope string) string {
 	if s, ok := scenario.Find(scope); ok {
 		return s.About
@@ -87,8 +87,8 @@ func About(scope string) string {
 	return ""
 }
 
-// Goal says what the named scope exists to reach, such as "a lease expires, then a caller gets a grant". It returns ""
-// if there is no such scope.
+// Goal describes the events the named scope is designed to reach, such as "a lease expires, then a caller gets a
+// grant". It returns "" if there is no such scope.
 func Goal(scope string) string {
 	if s, ok := scenario.Find(scope); ok {
 		return s.Goal.String()

@@ -1,41 +1,43 @@
 // Package explore is an explicit-state model checker for a client core: the state machine that makes the protocol
 // decisions of a Ticketing client.
 //
-// It runs the simulator on a scope: a small configuration with a finite workload and a budget for every fault. Where a
-// simulation makes a random choice, called a draw, the search tries every value. So from each reachable state it takes
-// every enabled step with every combination of draws; one such combination is a transition. After each step it checks
-// the invariants. At the end of each path Porcupine, a linearizability checker, checks the history.
+// [Run] runs the simulator on a scope: a small configuration with a finite workload and a budget for every fault.
+// Wherever a simulation would make a random choice (a draw), the search tries every value. From each reachable state,
+// it takes every enabled step with every combination of draws; each combination is a transition. It checks the
+// invariants after each step and uses Porcupine to check linearizability at the end of each path.
 //
 // # What a complete search proves
 //
-// No path of the scope breaks a selected check. Time is one of the bounds of a scope: it only jumps to the instants at
-// which something becomes possible, such as a timeout or the earliest end of a delay. The instants in between are not
-// searched, so a bug that shows only if a lock is held for 50 to 350 ms, say, can escape. Sweeps sample those.
+// A complete search proves that no path within the scope's bounds fails a selected check. Those bounds include time:
+// the clock jumps only to instants at which something becomes possible, such as a timeout or the earliest end of a
+// delay. The search can therefore miss a bug that appears only when a lock is held for, say, 50 to 350 ms. Sweeps
+// sample the instants in between.
 //
-// The runs of a scope are short, too. So the invariants of [CannotFail] are not verified, and other rules have clauses
-// that are out of reach, such as the limits of the policy on a dial of 30 s and on dozens of dials.
+// Runs in a scope are also too short to verify the invariants in [CannotFail] and some clauses of other rules, such as
+// the policy limits that apply only to a 30 s dial or after dozens of dials.
 //
-// A core that does nothing breaks few rules. So each scope has a [Goal], and a search is complete only if some path
-// reaches that, and if the selected checks have had something to judge.
+// A core that does nothing would satisfy most rules vacuously. To rule this out, a search is complete only if some path
+// reaches the scope's [Goal] and the selected checks are actually exercised.
 //
 // # Histories
 //
-// A caller is a thread of the application that acquires and releases locks through a client, and the history is the
-// calls and returns that the callers have seen. The history so far, with its times, is part of the state, so two paths
-// merge only if their callers have seen the same. That multiplies the states by two to eight. A search whose checks do
-// not include linearizability leaves the history out.
+// A caller is an application thread that acquires and releases locks through a client. The history is the sequence of
+// calls and returns that callers observe. It is part of the state, timestamps included, so two paths merge only if
+// their histories match. This increases the number of states by a factor of two to eight. Searches that do not check
+// linearizability omit the history.
 //
 // # Fingerprints
 //
-// The encoding of a state is a string of bytes that holds all that can affect its future. Like TLC, the model checker
-// of TLA+, the search stores only a 64-bit hash of each encoding, the state's fingerprint.
+// Each state is encoded as a byte string that captures everything that can affect future behavior. Like TLC, the TLA+
+// model checker, the search stores only a 64-bit hash of the encoding, called the fingerprint.
 // [Report.CollisionProbability] estimates the probability that a collision hides a state.
 //
-// A field that is missing from the encoding would hide states too, so two tests guard it. The first changes each field
-// of the state and requires the copy and the fingerprint to follow, unless a struct tag says why the field is exempt
-// (see package state). It covers the core of this module, not another one. The second requires states with equal
-// fingerprints to have equal successors and verdicts, also for cores that make mistakes. That also makes the report
-// independent of which of two such states the search meets first.
+// Omitting a field from the encoding would also hide states. Two tests guard against this:
+//
+//   - The first mutates each state field and checks that copies and fingerprints reflect the change, unless a struct
+//     tag explains why the field is exempt (see package state). It covers only this module's core.
+//   - The second checks that states with equal fingerprints have equal successors and verdicts, even for buggy cores.
+//     This also ensures that the report does not depend on which of two such states is visited first.
 //
 // # Search order
 //
@@ -44,28 +46,29 @@
 //
 // # Workers
 //
-// A worker is a goroutine. Every worker searches from the initial states, and all share the set of visited states. A
-// state is open from when a worker enters it until all its successors are finished, and then it is finished too.
+// Each worker is a goroutine that searches from the initial states. All workers share one visited set. A state becomes
+// open when a worker enters it, and finished once all of its successors are finished.
 //
-// A worker skips a state that is finished. It defers one that another worker has opened until it has searched the
-// siblings. If the state is still open then, it joins the other worker there: it enters the state too, and searches the
-// successors that are not finished yet. No worker waits for work, and none hands over a state.
+// Workers skip finished states. When a worker reaches a state that another worker has opened, it searches the state's
+// siblings first. If the state is still open afterward, the worker enters it too and helps search the unfinished
+// successors. Workers never wait for work or hand states to each other.
 //
-// A state on a cycle is never finished, because it is among its own successors. So some worker follows the cycle until
-// it meets its own path.
+// A state on a cycle never finishes, because it is reachable from itself. Some worker therefore follows the cycle until
+// it returns to a state on its own path.
 //
-// With one worker the search is deterministic. With more, a search that reaches no limit has the same report. After a
-// violation one worker repeats the search, so that the counterexample is the same too. The repeated search also checks
-// that each copy of the core has the encoding of its original, since a wrong copy can be the cause of the violation.
+// With one worker, the search is deterministic. Additional workers produce the same report unless a limit is reached.
+// After a violation, the search is repeated with one worker to make the counterexample deterministic too. The second
+// search also checks that every copy of the core encodes identically to its original, in case a faulty copy caused the
+// violation.
 //
 // # Livelock
 //
-// Every run of a scope must terminate. A path that returns to one of its own states, whatever its history, violates
-// the property livelock. So does a path of [MaxDepth] steps, because an endless loop that increments a counter never
-// returns to a state.
+// Every run in a scope must terminate. A path that revisits a state, ignoring the history, is reported as a livelock.
+// So is a path that reaches [MaxDepth] steps, because an infinite loop that increments a counter never revisits a
+// state.
 //
 // # Symmetry reduction
 //
-// Clients that have not started yet are interchangeable, and so are the callers of a client. The search skips states
-// in which they did not start in index order.
+// Clients that have not started yet are interchangeable, as are a client's callers. The search skips states in which
+// they started out of index order.
 package explore

@@ -7,17 +7,17 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// A goalListener notes the milestones of a goal that one transition passes.
+// A goalListener records which of a goal's milestones occur during one transition.
 //
-// How far a path has come toward the goal is no part of its state, so it is lost when two paths merge. But what can
-// still follow depends on the state alone. So the search works backward: as it leaves a state, it knows how many of the
-// last milestones some path from there passes, and the goal is reached if that is all of them for an initial state.
-// This adds no state, and the answer does not depend on the order of the search.
+// Progress toward the goal is not part of the state, so it would be lost when two paths merge. The search works
+// backward instead, because a state's future does not depend on how it was reached. On leaving a state, it records the
+// longest suffix of the goal's milestones that any path from that state passes. The goal is reached if an initial
+// state's suffix is the entire goal. This adds no states and does not depend on the search order.
 type goalListener struct {
 	goal scenario.Goal
 
-	// passed has an element for each event of the transition that is a milestone. Bit i says that it is goal[i]; a goal
-	// can have the same milestone twice.
+	// passed holds a bit mask for each event in the transition that matches a milestone. Bit i is set if the event
+	// matches goal[i]. Several bits may be set, because a goal can repeat a milestone.
 	passed []uint8
 }
 
@@ -40,8 +40,8 @@ func (g *goalListener) Observe(e *trace.Event) {
 // reset prepares g for another transition.
 func (g *goalListener) reset() { g.passed = g.passed[:0] }
 
-// extend returns how many of the last milestones of the goal a path passes, if it begins with the transition and the
-// rest of it passes the last n.
+// extend takes a path that passes the goal's last n milestones and returns the new count after this transition is
+// prepended to the path.
 func (g *goalListener) extend(n uint8) uint8 {
 	for _, milestones := range slices.Backward(g.passed) {
 		previous := len(g.goal) - int(n) - 1

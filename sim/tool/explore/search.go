@@ -11,30 +11,30 @@ import (
 	"ticketing/sim/spec"
 )
 
-// A task says what to search and within which limits.
+// A task specifies what to search and the limits that apply.
 type task struct {
 	newCluster func() *cluster.Cluster
 	params     *cluster.Params
 	goal       scenario.Goal
 	checks     spec.Checks
-	opts       Options // with the defaults filled in
-	stepsMax   uint64  // limit on the steps of the first worker
+	opts       Options // options with defaults applied
+	stepsMax   uint64  // step limit for the first worker
 
-	verifyCopies bool // require each copy of a core to have the encoding of its original
+	verifyCopies bool // check that each copy of a core encodes identically to its original
 }
 
-// A search is what the workers of one search share.
+// A search holds the state shared by all workers.
 type search struct {
 	task
-	halted  atomic.Bool // tells all workers to return; set by one that ends early or panics
+	halted  atomic.Bool // stops all workers; set when any worker exits early or panics
 	visited visitedSet
 	states  atomic.Int64 // the size of visited
 
-	histories visitedSet // the fingerprints of the complete histories that have been checked
+	histories visitedSet // fingerprints of the complete histories already checked
 }
 
-// run searches from scratch with n workers. The first runs on the calling goroutine, which also gets the panics of the
-// others.
+// run searches from scratch with n workers. The first worker runs on the calling goroutine, and panics in the other
+// workers are re-raised there.
 func (t task) run(n int) Report {
 	s := &search{task: t}
 	workers := make([]*worker, n)
@@ -62,17 +62,17 @@ func (t task) run(n int) Report {
 
 	if len(panics) > 0 {
 		p := <-panics
-		// The stack of the other goroutine is lost. A search on this goroutine most likely runs into the same panic,
-		// which then has the stack of its cause.
+		// The panicking goroutine's stack trace is lost. Search again on this goroutine, which will most likely hit the
+		// same panic with a useful stack trace.
 		t.run(1)
 		panic(p)
 	}
 	return s.summarize(workers)
 }
 
-// summarize adds up the reports of the workers.
+// summarize combines the workers' reports.
 func (s *search) summarize(workers []*worker) Report {
-	// Several workers may cross StatesMax at once. The report must not depend on how many did.
+	// Cap the count so that it is deterministic even if several workers exceed StatesMax concurrently.
 	sum := Report{States: min(uint64(s.states.Load()), uint64(s.opts.StatesMax)+1)}
 	reachedDepthMax := false
 	for _, w := range workers {
@@ -90,20 +90,20 @@ func (s *search) summarize(workers []*worker) Report {
 	}
 
 	switch {
-	case sum.Limit != "": // A limit that has ended the whole search says more than one that has cut off some paths.
+	case sum.Limit != "": // A limit that stopped the whole search takes precedence over the depth limit.
 	case reachedDepthMax:
 		sum.Limit = LimitDepth
 	default:
 		sum.Limit = LimitNone
 	}
-	if sum.Exhausted() { // Every worker has then been through all initial states.
+	if sum.Exhausted() { // Every worker covered all initial states, so any worker's root will do.
 		sum.GoalReached = int(workers[0].root.mark.milestones) == len(s.goal)
 		sum.Unevaluated = unevaluated(s.checks, &sum)
 	}
 	return sum
 }
 
-// unevaluated returns the value of r.Unevaluated for a search that has made the selected checks.
+// unevaluated computes r.Unevaluated for a search that ran the selected checks.
 func unevaluated(selected spec.Checks, r *Report) []string {
 	evaluated := spec.Checks(r.Rules)
 	if r.Histories > 0 {

@@ -11,43 +11,46 @@ func fingerprint(state []byte) uint64 {
 	return xxhash.Sum64(state)
 }
 
-// A status says how far the search of a state has come.
+// A status records how far a state has been searched.
 type status uint8
 
 const (
-	unseen    status = iota // it has not been reached
-	open                    // it is on the path of a worker
-	truncated               // its successors have been searched, but some path reached the depth limit
-	finished                // every path from it has been searched to its end
+	unseen    status = iota // not yet reached
+	open                    // on some worker's current path
+	truncated               // successors searched, but some path hit the depth limit
+	finished                // all outgoing paths searched to the end
 )
 
-// A mark is what the search remembers about a state.
+// A mark is the information stored for each visited state.
 type mark struct {
 	status status
 
-	// milestones says how many of the last milestones of the scope's goal some path from a finished state passes.
+	// milestones is the length of the longest suffix of the scope's goal that any path from this state passes. It is
+	// meaningful only for finished states.
 	milestones uint8
 
-	// height says how many steps the search has looked ahead from the state, at most MaxDepth. For a finished state it
-	// is the length of the longest path from there, which Report.Depth needs when another path reaches the state. For a
-	// truncated state it is the steps that were left until the depth limit, so a path that has more left must search
-	// the state again.
+	// height is the depth searched below the state, in steps, up to MaxDepth:
+	//
+	//   - For a finished state, it is the length of the longest outgoing path. It is used to compute Report.Depth when
+	//     another path reaches the state.
+	//   - For a truncated state, it is the number of steps that remained before the depth limit. A path that arrives
+	//     with more steps remaining must search the state again.
 	height uint16
 }
 
 const (
-	shardCount = 256 // so many that workers rarely wait for each other
+	shardCount = 256 // enough to make lock contention rare
 	pageSlots  = 256
 )
 
 // visitedSet maps fingerprints to marks. It is safe for concurrent use, and the zero value is empty.
 //
-// A large set takes 15 to 20 bytes a state: a slot has 12 bytes, and between 64% and 80% of them are used. Unlike a Go
-// map, it keeps its memory when it grows, so there is no peak and no garbage.
+// A large set uses 15 to 20 bytes per state: slots are 12 bytes, and the load factor is between 64% and 80%. Unlike a
+// Go map, the set reuses its existing memory when it grows, which avoids memory spikes and garbage.
 type visitedSet struct {
 	shards [shardCount]shard
 
-	growing sync.Mutex // guards moved; acquired after the lock of a shard
+	growing sync.Mutex // guards moved; acquired after shard.mu
 	moved   []slot     // scratch space for the contents of a growing shard
 }
 
@@ -64,8 +67,8 @@ type slot struct {
 	mark      mark
 }
 
-// visit adds the state with the fingerprint fp to the set as open, unless it is there already. It returns the mark that
-// the state had before, whose status is unseen if the state is new.
+// visit adds fingerprint fp to the set with status open, unless it is already present. It returns the previous mark,
+// whose status is unseen if the state is new.
 func (v *visitedSet) visit(fp uint64) mark {
 	s := &v.shards[fp%shardCount]
 	s.mu.Lock()
@@ -84,7 +87,7 @@ func (v *visitedSet) visit(fp uint64) mark {
 	return old
 }
 
-// update replaces the mark of a state that has been visited.
+// update replaces the mark of a previously visited state.
 func (v *visitedSet) update(fp uint64, m mark) {
 	s := &v.shards[fp%shardCount]
 	s.mu.Lock()
@@ -115,7 +118,7 @@ func (v *visitedSet) grow(s *shard) {
 // find returns the slot that holds a fingerprint, or else the empty slot where it belongs.
 func (s *shard) find(high, low uint32) *slot {
 	size := uint64(len(s.pages)) * pageSlots
-	start := uint64(high) * size >> 32 // This scales high from [0, 2³²) to [0, size) without a division.
+	start := uint64(high) * size >> 32 // Scale high from [0, 2³²) to [0, size) without dividing.
 	for i := start; ; i++ {
 		if i == size {
 			i = 0

@@ -14,50 +14,51 @@ import (
 	"ticketing/sim/spec"
 )
 
-// pollSteps is the number of steps between two calls of Options.Stop.
+// pollSteps is the number of steps between calls to Options.Stop.
 const pollSteps = 1024
 
-// A worker is one depth-first search. The package documentation explains how workers share the states.
+// A worker runs one depth-first search. See the package documentation for how workers cooperate.
 type worker struct {
 	*search
-	first bool // this worker calls Options.Stop and Watch, and counts the transitions of the root
+	first bool // only the first worker calls Options.Stop and Watch and counts the root's transitions
 
-	root            node    // not a state: its transitions lead to the initial states
+	root            node    // virtual node whose transitions lead to the initial states
 	path            []*node // path[0] is an initial state; nodes beyond depth are kept for reuse
 	depth           int     // index of the current state in path, or -1 at the root
-	taken           uint64  // steps taken, including those that are in the report of another worker
+	taken           uint64  // steps taken, including those counted in another worker's report
 	reachedDepthMax bool    // some path was cut off at the depth limit
 	encoded         []byte  // scratch space for encoding a state
 	checker         *checker.Checker
-	report          Report // this worker's share; its Limit is empty until a limit ends the search
+	report          Report // this worker's results; Limit is empty until a limit stops the search
 }
 
-// A node is a state on the path of a worker.
+// A node is a state on a worker's current path.
 //
-// The worker goes through the transitions of a node in one or two passes. The first pass defers the successors that
-// other workers have opened. If there were any, a second pass takes all transitions again, and joins the other workers
-// in the successors that are still open.
+// The worker makes up to two passes over a node's transitions. The first pass defers successors that other workers have
+// opened. If any were deferred, a second pass repeats every transition and helps search the successors that are still
+// open.
 type node struct {
 	cluster *cluster.Cluster
-	history recorder.Recorder // the history of the path up to here; empty unless linearizability is checked
-	arrival goalListener      // the milestones of the transition that has led here
-	choices choice.Odometer   // enumerates the transitions from this state, and starts over after the last
-	mark    mark              // what the successors so far have shown; leave publishes it
+	history recorder.Recorder // history up to this state; empty unless linearizability is checked
+	arrival goalListener      // milestones passed by the incoming transition
+	choices choice.Odometer   // enumerates outgoing transitions, wrapping around after the last
+	mark    mark              // accumulated from the successors searched so far; published by leave
 
-	// fingerprint identifies the state in the visited set. clusterFingerprint leaves out the history, and serves to
-	// detect cycles: the history includes the time, so it can differ in each round of a cycle.
+	// fingerprint identifies the state in the visited set. clusterFingerprint is used to detect cycles. It excludes the
+	// history, whose timestamps can differ on each trip around a cycle.
 	fingerprint        uint64
 	clusterFingerprint uint64
 
-	// countTransitions says that the transitions of this pass go into the report. It is set only in the first pass of
-	// the worker that has opened the state, so that the report does not depend on the number of workers.
+	// countTransitions controls whether this pass's transitions are counted in the report. It is set only for the first
+	// pass by the worker that opened the state, so that the counts do not depend on the number of workers.
 	countTransitions bool
 
-	deferred   bool // the first pass has left a successor to another worker
+	deferred   bool // the first pass skipped a successor that another worker had opened
 	secondPass bool
 }
 
-// work searches until every state is finished or the search halts. If it ends early or panics, it halts the others.
+// work searches until every state is finished or the search halts. If it exits early or panics, it halts the other
+// workers.
 func (w *worker) work() {
 	exhausted := false
 	defer func() {
@@ -88,15 +89,14 @@ func (w *worker) mustStop() bool {
 	return w.report.Violation != nil || w.report.Limit != "" || w.halted.Load()
 }
 
-// startSecondPass prepares n for taking its transitions again. Its choices have started over by themselves.
+// startSecondPass prepares n to repeat its transitions. n.choices wraps around automatically and needs no reset.
 func (n *node) startSecondPass() {
 	n.secondPass = true
 	n.deferred = false
 	n.countTransitions = false
 }
 
-// at returns the node at the given depth, and allocates it if the path has never been so long. The path can grow by
-// only one node at a time.
+// at returns the node at the given depth, allocating it on first use. depth must not exceed len(w.path).
 func (w *worker) at(depth int) *node {
 	switch depth {
 	case -1:
@@ -107,7 +107,7 @@ func (w *worker) at(depth int) *node {
 	return w.path[depth]
 }
 
-// newNode returns a node whose cluster makes the selected checks, and reports to Options.Watch if w does.
+// newNode returns a node set up for the selected checks. The first worker's nodes also call Options.Watch.
 func (w *worker) newNode() *node {
 	n := &node{cluster: w.newCluster(), arrival: goalListener{goal: w.goal}}
 	n.cluster.Listen(&n.arrival)
@@ -123,17 +123,17 @@ func (w *worker) newNode() *node {
 
 func (t *task) checksHistories() bool { return t.checks.Has(spec.CheckLinearizability) }
 
-// decisive returns the failure that ends the search, or nil if none of the failures counts.
+// decisive returns the failure that should end the search, or nil if all the failures can be ignored.
 func (t *task) decisive(failures []*trace.Failure) *trace.Failure {
 	return sim.Decisive(failures, sim.Spec{Checks: t.checks})
 }
 
-// advance takes the transition that the choices of from select, and deals with its outcome. from is the current node.
-// The step runs on a copy of its state, in the next node of the path.
+// advance takes the current node's next transition, selected by from.choices, and handles the outcome. The step runs on
+// a copy of the state, stored in the next node on the path.
 func (w *worker) advance(from *node) {
 	to := w.at(w.depth + 1)
 	c := to.cluster
-	count := uint64(0) // what this transition adds to a counter of the report
+	count := uint64(0) // 1 if this transition is counted in the report
 	if from.countTransitions {
 		count = 1
 	}
@@ -144,10 +144,10 @@ func (w *worker) advance(from *node) {
 		c.Reset(w.params, &from.choices)
 	} else {
 		if !w.verifyCopies {
-			// If the core panics here, Guard records that as the failure of c, and Step then does nothing.
+			// If the core panics here, Guard records a failure in c and Step becomes a no-op.
 			c.Guard(func() { c.CopyFrom(from.cluster) })
 		} else if faithful := from.cluster.CopyTo(c); !faithful {
-			// CopyTo has compared the copy with the original, and has recorded the failure in the original.
+			// The copy differs from the original. CopyTo recorded the failure in the original cluster.
 			w.recordViolation(*w.decisive(from.cluster.Failures()))
 			return
 		}
@@ -169,14 +169,14 @@ func (w *worker) advance(from *node) {
 			w.checkHistory(to)
 		}
 	case !w.opts.noSymmetry && c.StartedOutOfOrder():
-		// Another path has the same run with the callers or clients swapped.
+		// Another path covers the same run with the callers or clients swapped.
 		w.report.Symmetric += count
 	default:
 		w.arrive(from, to)
 	}
 }
 
-// checkHistory checks the history of a complete path, unless another path has had the same.
+// checkHistory checks a complete path's history, unless an identical history was already checked.
 func (w *worker) checkHistory(end *node) {
 	w.encoded = end.history.AppendHistory(w.encoded[:0])
 	if w.histories.visit(fingerprint(w.encoded)).status != unseen {
@@ -190,8 +190,8 @@ func (w *worker) checkHistory(end *node) {
 	}
 }
 
-// poll ends the search if the task has used up its steps or Options.Stop asks for it. Only the first worker checks
-// that, once in pollSteps steps.
+// poll stops the search if the step budget is exhausted or Options.Stop returns true. Only the first worker polls, once
+// every pollSteps steps.
 func (w *worker) poll() {
 	if !w.first || w.taken%pollSteps != 0 {
 		return
@@ -203,7 +203,7 @@ func (w *worker) poll() {
 	}
 }
 
-// arrive looks up the state to, which is a successor of the current node from, and then enters, defers or skips it.
+// arrive looks up a successor of the current node in the visited set, then enters, defers or skips it.
 func (w *worker) arrive(from, to *node) {
 	if f := w.setFingerprints(to); f != nil {
 		w.recordViolation(*f)
@@ -211,12 +211,12 @@ func (w *worker) arrive(from, to *node) {
 	}
 	before := w.visited.visit(to.fingerprint)
 	if w.isLivelock(to, before.status) {
-		notes := []string{"the path does not end"}
+		notes := []string{"the path does not terminate"}
 		w.recordViolation(trace.Failure{Property: property.Livelock, At: to.cluster.Now(), Notes: notes})
 		return
 	}
 
-	stepsLeft := w.opts.DepthMax - (w.depth + 1) // from the successor to the depth limit
+	stepsLeft := w.opts.DepthMax - (w.depth + 1) // distance from the successor to the depth limit
 	switch {
 	case before.status == unseen:
 		w.report.Digest += to.fingerprint
@@ -228,22 +228,21 @@ func (w *worker) arrive(from, to *node) {
 	case before.status == open && !from.secondPass:
 		from.deferred = true
 	case before.status == open:
-		// Join the worker that has opened the state, and leave the counting to it.
+		// Help the worker that opened the state. Only that worker counts the transitions.
 		to.countTransitions = false
 		w.enter(to)
 	case before.status == truncated && stepsLeft > int(before.height):
-		// This path to the state is shorter, so successors that were beyond the depth limit may now be within it. The
-		// state is opened anew and its transitions count again, so Report.Steps has all the work of a bounded search.
+		// This path reaches the state sooner, so successors that were beyond the depth limit may now be within it.
+		// Reopen the state and count its transitions again, so that Report.Steps reflects all the work done.
 		w.visited.update(to.fingerprint, mark{status: open})
 		to.countTransitions = true
 		w.enter(to)
-	default: // The state is finished, or has been searched at least as deep as this path could.
+	default: // The state is finished or was already searched at least as deeply as this path allows.
 		w.addSuccessor(to, before)
 	}
 }
 
-// setFingerprints computes the fingerprints of n. If the core panics while it encodes its state, setFingerprints
-// returns that failure instead.
+// setFingerprints computes n's fingerprints. It returns a failure if the core panics while encoding its state.
 func (w *worker) setFingerprints(n *node) *trace.Failure {
 	n.cluster.Guard(func() { w.encoded = n.cluster.AppendState(w.encoded[:0]) })
 	if f := w.decisive(n.cluster.Failures()); f != nil {
@@ -260,20 +259,20 @@ func (w *worker) setFingerprints(n *node) *trace.Failure {
 	return nil
 }
 
-// isLivelock reports whether the path counts as endless if it goes on to successor, whose status is s.
+// isLivelock reports whether extending the path to successor, whose status is s, forms a cycle or reaches MaxDepth.
 func (w *worker) isLivelock(successor *node, s status) bool {
 	if w.depth+1 == MaxDepth {
 		return true
 	}
-	if s == finished { // Every path from the state ends, so it is on no cycle and the scan can be saved.
+	if s == finished { // All paths from a finished state terminate, so it cannot be on a cycle.
 		return false
 	}
 	sameCluster := func(n *node) bool { return n.clusterFingerprint == successor.clusterFingerprint }
 	return slices.ContainsFunc(w.path[:w.depth+1], sameCluster)
 }
 
-// enter makes the successor n the current node. If n is at the depth limit, enter leaves it again at once, as
-// truncated.
+// enter makes successor n the current node. If n is at the depth limit, enter marks it as truncated and immediately
+// backtracks.
 func (w *worker) enter(n *node) {
 	w.depth++
 	w.report.Depth = max(w.report.Depth, w.depth)
@@ -286,11 +285,11 @@ func (w *worker) enter(n *node) {
 	}
 }
 
-// leave publishes the mark of the current node n in the visited set, and backtracks.
+// leave publishes the current node's mark to the visited set and backtracks.
 func (w *worker) leave(n *node) {
 	if n.mark.status == truncated {
-		// The longest path from n is unknown. Record the steps that were left, which arrive compares with those of the
-		// next path that reaches n.
+		// The longest path from n is unknown. Record the remaining depth instead, so that arrive can tell whether a
+		// later path to n could search deeper.
 		n.mark.height = uint16(w.opts.DepthMax - w.depth)
 	}
 	w.visited.update(n.fingerprint, n.mark)
@@ -298,8 +297,8 @@ func (w *worker) leave(n *node) {
 	w.addSuccessor(n, n.mark)
 }
 
-// addSuccessor updates the mark of the current node, and the depth in the report, with the mark of its successor n,
-// which is finished or truncated.
+// addSuccessor merges the mark of n, a finished or truncated successor, into the current node's mark and updates the
+// reported depth.
 func (w *worker) addSuccessor(n *node, successor mark) {
 	m := &w.at(w.depth).mark
 	if successor.status == truncated {
@@ -312,14 +311,14 @@ func (w *worker) addSuccessor(n *node, successor mark) {
 	w.report.Depth = min(max(w.report.Depth, longestPath), w.opts.DepthMax)
 }
 
-// recordViolation puts f into the report, which ends the search. The draws so far are its counterexample.
+// recordViolation adds f to the report, with the current draws as its counterexample. This stops the search.
 func (w *worker) recordViolation(f trace.Failure) {
 	f.Step = int64(w.depth + 1)
 	w.report.Violation = &Violation{Failure: f, Verdict: sim.VerdictOf(&f), Draws: w.draws()}
 	w.report.Depth = max(w.report.Depth, w.depth+1)
 }
 
-// draws returns the draws of the current path, followed by those of the transition that is being taken.
+// draws returns the draws along the current path, including the transition in progress.
 func (w *worker) draws() (all []choice.Draw) {
 	for depth := -1; depth <= w.depth; depth++ {
 		all = append(all, w.at(depth).choices.Draws()...)

@@ -20,11 +20,11 @@ import (
 	"ticketing/sim/property"
 )
 
-// maxSize is the size of the largest replay file that [Parse] and [Load] accept, in bytes. It has room for
-// [choice.MaxDraws].
+// maxSize is the maximum file size in bytes that [Parse] and [Load] accept. It is large enough for [choice.MaxDraws]
+// draws.
 const maxSize = 64 << 20
 
-// Load reads and parses the named replay file. Its errors include the name.
+// Load reads and parses the named replay file. Errors include the file name.
 func Load(name string) (*File, error) {
 	r, err := os.Open(name)
 	if err != nil {
@@ -84,12 +84,13 @@ func Parse(text []byte) (*File, error) {
 	if f.Verdict == 0 {
 		return nil, errors.New("no verdict")
 	}
-	// No fuzzed run could fail a file whose property is misspelled. Only a Go client can have properties of its own.
+	// Reject unknown properties, because a misspelled one would never match a fuzzed run's failure. Custom Go clients
+	// are exempt, since they can define their own properties.
 	if _, exists := property.Find(f.Property); !exists && f.Verdict == sim.Violation && f.Client == "" {
 		return nil, fmt.Errorf("unknown property %.40q", f.Property)
 	}
 
-	// Blank lines stand in for the header, so that errors have the line numbers of the file.
+	// Replace the header with blank lines so that errors report the correct line numbers.
 	var err error
 	f.Draws, err = choice.ParseText([]byte(strings.Repeat("\n", number) + rest))
 	return &f, err
@@ -130,7 +131,7 @@ func (f *File) parseVerdict(value string) error {
 	return f.Verdict.UnmarshalText([]byte(verdict))
 }
 
-// preemptionLine matches the value of a line "preemption". Its groups are the fields of a Preemption, in order.
+// preemptionLine matches the value of a "preemption" line. Its groups capture the Preemption fields in order.
 var preemptionLine = regexp.MustCompile(`^(\d{1,9}) (sync|other) ([[:graph:]]+) in ([[:graph:]]+) (\d{1,9}) (\d{1,9})$`)
 
 func (f *File) parsePreemption(value string) error {
@@ -139,11 +140,11 @@ func (f *File) parsePreemption(value string) error {
 		return errors.New(`not "preemption NUMBER sync|other FUNCTION in CALLER PASSED PASSED"`)
 	}
 	p := Preemption{Sync: m[2] == "sync", Place: adapter.Place{Function: m[3], Caller: m[4]}}
-	p.Number, _ = strconv.Atoi(m[1]) // preemptionLine has checked the digits.
+	p.Number, _ = strconv.Atoi(m[1]) // Already validated by preemptionLine.
 	p.Passed, _ = strconv.Atoi(m[5])
 	p.PassedAnyCaller, _ = strconv.Atoi(m[6])
 	if n := len(f.Preemptions); n > 0 && p.Number <= f.Preemptions[n-1].Number {
-		return errors.New("the numbers of the preemptions must rise")
+		return errors.New("preemption numbers must be increasing")
 	}
 	f.Preemptions = append(f.Preemptions, p)
 	return nil

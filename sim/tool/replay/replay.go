@@ -1,8 +1,8 @@
 // Package replay records simulations as text files and replays them.
 //
-// A seed is valid for one version of the code. A replay file stores the named draws of a run instead, so it survives
-// most changes to the simulator and can hold a shrunk run, which no seed produces. It consists of a comment, a header
-// and the draws in the format of [choice.AppendText]:
+// A seed reproduces a run on only one version of the code. A replay file stores the run's named random draws instead,
+// so it survives most simulator changes and can represent a shrunk run that no seed produces. It consists of a comment,
+// a header and the draws in [choice.AppendText] format:
 //
 //	# Two grants arrive in one read. The request for the first was canceled.
 //	# The second must still be reported.
@@ -17,9 +17,9 @@
 //	...
 //	zeros 17
 //
-// The header lines correspond to the fields of [File]; only scenario and verdict are required. The verdict line has
-// the form "verdict VERDICT [ID]". A run that is too long to record has the line "seeded" and no draws.
-// The run of a guest has a line with the fields of each [Preemption], such as
+// The header lines correspond to the fields of [File]; only scenario and verdict are required. The verdict line has the
+// form "verdict VERDICT [ID]". If a run is too long to record, its file contains a "seeded" line and no draws. For
+// WebAssembly guests, the header also includes one line per [Preemption]:
 //
 //	preemption 3 sync sync.__Mutex_.Lock in main.abort 1 2
 package replay
@@ -38,9 +38,9 @@ import (
 // A File is a recorded run with its expected result.
 type File struct {
 	Comment  string   // free text, without the leading "# " of each line
-	sim.Spec          // what ran; the scenario is never the mix
-	Seed     uint64   // where the run came from; a replay uses it only if Seeded is set
-	Build    sim.Hash // identifies the recording simulator and client, or 0 if unknown
+	sim.Spec          // the run's settings; Scenario is always a specific scenario, never "mix"
+	Seed     uint64   // the original seed; used for replay only if Seeded is set
+	Build    sim.Hash // the simulator and client build that recorded the run, or 0 if unknown
 
 	Verdict  sim.Verdict
 	Property string // ID of the violated property; empty if the run passed
@@ -48,15 +48,16 @@ type File struct {
 	Step     int64  // step at which the failure was detected; 0 if the run passed
 
 	Draws []choice.Draw
-	// Preemptions say where in its code the draws preempt a guest. A replay does not need them. They serve to find a
-	// race again after an edit has moved the points that the draws count; see [File.Locate].
+	// Preemptions lists the code locations at which the run preempted a guest. It is not needed for replay. Draws
+	// identify preemption points by counting them, so code changes can shift them; the locations help find the race
+	// again. See [File.Locate].
 	Preemptions []Preemption
 
-	// Seeded says that the run is named by its seed instead of by draws, and so is valid for one version of the code.
+	// Seeded indicates that the file stores only a seed and no draws, so it is valid for just one version of the code.
 	Seeded bool
 }
 
-// A Preemption is a place in the code of a guest at which a run has preempted it.
+// A Preemption records where in its code a guest was preempted.
 type Preemption = cluster.Preemption
 
 // ID returns the [sim.Result.ID] of the recorded failure, or "" if the run passed.
@@ -68,9 +69,9 @@ type Runner interface {
 	Run(seed uint64, c sim.Config) (sim.Result, error)
 }
 
-// Record runs a simulation on r and records its draws, which come from c.Source or, if that is nil, from seed. The
-// run has new clients, and ends at its first failure. If it makes more than [choice.MaxDraws] draws, the file is
-// Seeded. Record fails only if r does. The caller sets Comment and Build.
+// Record runs a simulation on r and records its draws, which come from c.Source, or from seed if c.Source is nil. The
+// run uses new clients and stops at the first failure. If a run from a seed exceeds [choice.MaxDraws] draws, the file
+// is Seeded. Record returns an error only if r does. The caller should set Comment and Build.
 func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 	fromSeed := c.Source == nil
 	if fromSeed {
@@ -96,7 +97,7 @@ func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 	return f, res, nil
 }
 
-// OfSeed returns the Seeded file of a run whose draws came from its seed.
+// OfSeed returns a seed-only file for res, which must have been run from its seed rather than a custom source.
 func OfSeed(res *sim.Result) *File {
 	f := &File{
 		Spec: res.Spec, Seed: res.Seed, Seeded: true,
@@ -108,11 +109,11 @@ func OfSeed(res *sim.Result) *File {
 	return f
 }
 
-// Replay runs f on r and returns a new recording of that run. The file's Spec and draws override c. The caller
-// chooses an r for the file's client.
+// Replay runs f on r and returns a new recording of the run. The file's Spec and draws override c. The caller must
+// ensure that r runs the file's client.
 //
-// The error is a [*choice.Divergence] if the simulation makes a draw that f does not have, and another error if it
-// leaves draws unused. In both cases recorded and res describe a similar run (see [choice.Replay]), which can show
+// Replay returns a [*choice.Divergence] if the simulation requests a draw that is not in f, and a different error if
+// draws are left over. In both cases, recorded and res describe a similar run (see [choice.Replay]), which can show
 // that a failure persists but not that it is fixed. If r itself fails, recorded is nil.
 func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, err error) {
 	c.Spec = f.Spec
@@ -143,7 +144,8 @@ func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, e
 	return recorded, res, err
 }
 
-// Locate sets the Preemptions of f, for which it runs f on r if that has any. r must be the build that has recorded f.
+// Locate fills in f.Preemptions by replaying f on r, skipping the replay if f never preempts. r must use the build that
+// recorded f.
 func (f *File) Locate(r Runner) {
 	f.Preemptions = nil
 	if cluster.Distances(f.Draws) == 0 {
@@ -163,8 +165,8 @@ func (f *File) Fails() bool {
 	return recorded.Fails()
 }
 
-// LostDraws returns the names of the scenario draws that are not 0 in f, and that again, a new recording of f, lacks.
-// The simulator has renamed or dropped them, which may have switched off the very fault that f is about.
+// LostDraws returns the names of f's nonzero scenario draws that are missing from again, a new recording of f. These
+// draws were renamed or removed in the simulator, which may have disabled the fault that f is meant to test.
 func (f *File) LostDraws(again *File) (names []string) {
 	drawn := again.Draws[:choice.ScenarioDraws(again.Draws)]
 	for _, d := range f.Draws[:choice.ScenarioDraws(f.Draws)] {

@@ -9,17 +9,17 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// An Announcer writes one line for each new finding, so that the log of a killed sweep is enough to reproduce it:
+// An Announcer logs each new finding immediately, so that it can be reproduced even if the sweep is killed:
 //
 //	found ID in seed 7: go run ./cmd/ticketsim run 7
 //
-// The seed is the first example that the sweep came across. It can vary with timing, and the final report may show a
-// simpler one. An Announcer ignores write errors, and is not safe for concurrent use.
+// The seed is the first example the sweep encountered. It can vary with timing, and the final report may show a simpler
+// one. An Announcer ignores write errors and is not safe for concurrent use.
 type Announcer struct {
 	Out io.Writer
 
-	// Command, if not nil, replaces the ticketsim command that reproduces a seed. If the failure is a known violation
-	// that is too frequent, knownID is its ID.
+	// Command, if non-nil, returns a command that reproduces a seed, overriding the default ticketsim command. knownID
+	// is set only when announcing a known violation that occurs too often.
 	Command func(seed uint64, knownID string) string
 
 	announced []string // the IDs that were announced with a seed
@@ -35,7 +35,7 @@ func (a *Announcer) Update(total *sweep.Chunk) {
 		}
 		o := total.Violations[id]
 		share, _ := total.Known.Share(id)
-		where := fmt.Sprintf("%s of %s so far, over three times the known %v",
+		where := fmt.Sprintf("%s of %s so far, over three times the expected %v",
 			FormatNumber(o.Runs), Plural(total.Seeds, "seed"), share)
 		command := ruleCommand(total, id, o.FirstSeed)
 		if a.Command != nil {
@@ -46,13 +46,13 @@ func (a *Announcer) Update(total *sweep.Chunk) {
 	}
 }
 
-// Findings announces the findings that fail and are new.
+// Findings announces each failing finding that has not been announced yet.
 func (a *Announcer) Findings(findings []sweep.Finding) {
 	for _, f := range findings {
 		if slices.Contains(a.announced, f.ID) || !f.Fails() {
 			continue
 		}
-		where := "a replay file" // The file may not outlive the log, so a seed is still worth announcing later.
+		where := "a replay file" // The file may get deleted, so announce again if a seed hits the finding.
 		if f.Runs > 0 {
 			where = fmt.Sprint("seed ", f.Example.Seed)
 			a.announced = append(a.announced, f.ID)

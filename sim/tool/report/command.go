@@ -13,14 +13,14 @@ import (
 // shellSafe lists the characters that need no quoting.
 const shellSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-,=:"
 
-// Program is how the commands of this package start ticketsim. The default works in the root of this module. Change it
-// only before the first use.
+// Program is the prefix that generated command lines use to invoke ticketsim. The default works from the module root.
+// It must not be changed after first use.
 var Program = "go run ./cmd/ticketsim"
 
 // Command returns a POSIX shell command that runs ticketsim with args.
 func Command(args ...string) string { return ShellCommand(Program, args...) }
 
-// ShellCommand appends args to the start of a POSIX shell command, and quotes them where necessary.
+// ShellCommand appends args to line, quoting them as needed for a POSIX shell.
 func ShellCommand(line string, args ...string) string {
 	for _, a := range args {
 		if a == "" || strings.Trim(a, shellSafe) != "" {
@@ -39,22 +39,23 @@ func SeedCommand(seed uint64, s sim.Spec) string {
 	return runCommand(strconv.FormatUint(seed, 10), s)
 }
 
-// ResultCommand is the [SeedCommand] of r. Of the known violations, whose list may be long, it has those that r shows.
-// If it may take repetitions to show the failure, the command asks for them.
+// ResultCommand returns the [SeedCommand] that reproduces r. To keep the command short, it lists only the known
+// violations that occurred in r. It adds --repeat if the failure may take several runs to appear.
 func ResultCommand(r *sim.Result) string {
 	s := r.Spec
-	if r.Violations != nil { // A run that crashes has lost them.
+	if r.Violations != nil { // A crashed run has no violation list to filter by.
 		s.Known, _ = s.Known.Split(r.Violations)
 	}
-	// Besides a difference between runs, a repetition can hit a bug of the simulator, for example in copying a cluster.
+	// Internal errors also get --repeat, because some simulator code, such as cluster copying, runs only in
+	// repetitions.
 	if property.NeedsRepeat(r.Property) || r.Verdict == sim.InternalError {
 		return SeedCommand(r.Seed, s) + " --repeat"
 	}
 	return SeedCommand(r.Seed, s)
 }
 
-// ReplayCommand returns the command that replays a file of the given Spec. The command repeats the client, because
-// ticketsim runs no package or driver that only a file names. Any further flags come last.
+// ReplayCommand returns the command that replays a file recorded with s, followed by any extra flags. The command names
+// the client explicitly, because ticketsim refuses to run a package or driver that is named only in a file.
 func ReplayCommand(file string, s sim.Spec, flags ...string) string {
 	return runCommand(file, s.OnlyClient(), flags...)
 }
@@ -67,8 +68,8 @@ func runCommand(target string, s sim.Spec, flags ...string) string {
 	return Command(append(args, flags...)...)
 }
 
-// findingCommand returns a command that reproduces f, or "" if there is none. If a seed and a file both do, preferFile
-// chooses: the file is shrunk, but only a reader on this machine is sure to have it.
+// findingCommand returns a command that reproduces f, or "" if there is none. If f has both a seed and a replay file,
+// preferFile selects the file, which gives a shorter run but may not exist on the reader's machine.
 func findingCommand(f *sweep.Finding, preferFile bool) string {
 	switch {
 	case !f.Fails() || !sweep.Reproducible(&f.Example):

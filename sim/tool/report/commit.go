@@ -6,11 +6,11 @@ import (
 	"ticketing/sim"
 )
 
-// Commit returns the abbreviated commit of the code that the runs of s test, followed by "-dirty" if files had been
-// changed since. That is the commit with which go build has stamped this program.
+// Commit returns the abbreviated commit hash of the code under test, as stamped into this binary by "go build". It
+// appends "-dirty" if the working tree had uncommitted changes.
 //
-// It returns "" if the commit is not known: go run and go test stamp none, and a guest or a driver is no part of the
-// program, so it may come from any commit of any repository.
+// It returns "" if the commit is unknown. This happens under "go run" and "go test", which do not stamp binaries, and
+// when s specifies a guest or driver, which is built separately and could come from any repository.
 func Commit(s sim.Spec) string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok || s.OnlyClient() != (sim.Spec{}) {
@@ -29,7 +29,7 @@ func Commit(s sim.Spec) string {
 	return commit
 }
 
-// AtCommit returns the words that follow a seed, as in " at commit 0123456789", or "" if commit is empty.
+// AtCommit returns a suffix such as " at commit 0123456789", or "" if commit is empty.
 func AtCommit(commit string) string {
 	if commit == "" {
 		return ""

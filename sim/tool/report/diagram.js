@@ -2,12 +2,12 @@
 
 const connectionOf = (timeline, message) => timeline.connections[timeline.messages[message - 1].connection - 1];
 
-// lanesOf returns the lanes that the visible events involve, in display order.
+// lanesOf returns the lanes used by the visible events, in display order.
 function lanesOf(timeline, rows) {
   const lanes = new Set();
   for (const {event} of rows) {
     if (!event) continue;
-    const {at, from, to} = placeOf(event);
+    const {at, from, to} = positionOf(event);
     const connection = event.message && connectionOf(timeline, event.message);
     for (const lane of [at, from, to]) if (lane) lanes.add(lane);
     if (connection?.node) lanes.add(laneOf('client', connection.client)).add(laneOf('node', connection.node));
@@ -15,8 +15,8 @@ function lanesOf(timeline, rows) {
   return [...lanes].sort((a, b) => laneOrder(a) - laneOrder(b));
 }
 
-// placeLanes spreads the lanes over about half of the width. Messages need room between clients and nodes. The
-// margin on the left fits step numbers of so many digits. Labels go into the gap between clients and nodes, if any.
+// placeLanes spreads the lanes over about half the width. It leaves a gap between clients and nodes for message arrows
+// and labels, and a left margin wide enough for step numbers with the given number of digits.
 function placeLanes(lanes, width, digits) {
   const narrow = width < 640;
   const left = narrow ? 16 + 7 * digits : 24 + 8 * Math.max(4, digits);
@@ -34,18 +34,18 @@ function placeLanes(lanes, width, digits) {
 const lockClass = (timeline, lock) => lock ? 'lock' + timeline.run.locks.findIndex(({name}) => name === lock) % 4 : '';
 
 // drawHeads draws the lane headings, abbreviated if the lanes are narrow.
-function drawHeads(timeline, lanes, places) {
+function drawHeads(timeline, lanes, layout) {
   return lanes.map(lane => {
     const {kind, name, title} = lane;
-    const full = places.step >= 40;
-    const style = `left:${places.x.get(lane)}px`;
+    const full = layout.step >= 40;
+    const style = `left:${layout.x.get(lane)}px`;
     const color = lockClass(timeline, kind === 'lock' && name);
     return html('span', {class: 'head ' + color, title, style},
       full && html('small', kind), html('b', !full && {client: 'c', node: 'n'}[kind], name));
   });
 }
 
-// How to draw each fate of a message: the fraction of the line, its tip, and a note if the fate is abnormal.
+// Arrow style for each message fate: the fraction of the line to draw, its tip, and a label for abnormal fates.
 const fates = {
   'read': {part: 1, end: 'arrow'},
   'late': {part: 1, end: 'open', word: 'too late'},
@@ -56,9 +56,10 @@ const fates = {
   'in flight': {part: 0.6, end: 'dots'},
 };
 
-const charWidth = 7.5; // enough for the average character of a label, in pixels
+const charWidth = 7.5; // generous estimate of a label's average character width, in pixels
 
-// fitLabel shortens the label of a message to about so many pixels. The end of a token is what tells it from others.
+// fitLabel shortens a message label to about width pixels. It keeps a token's last digits, which distinguish it from
+// other tokens.
 function fitLabel(label, width) {
   const room = Math.floor(width / charWidth);
   if (label.length > room) label = label.replace(/#[\d…]{2,}(\d{3})$/, '#…$1');
@@ -112,25 +113,25 @@ function drawBand(timeline, band, x, from, to, step) {
   const height = Math.max(2, to - from);
   const color = lockClass(timeline, band.lock);
   if (band.kind === 'waits') return svg('path', {class: 'band waits ' + color, d: `M${x} ${from}V${to}`});
-  const namePlace = band.slot > 0 ? {x: left + 3, y: from - 3} : {x: left - 5, y: from + 4, 'text-anchor': 'end'};
-  const digits = Math.floor((step - 20 - band.slot * (width + 2)) / charWidth); // that fit up to the next lane
+  const namePosition = band.slot > 0 ? {x: left + 3, y: from - 3} : {x: left - 5, y: from + 4, 'text-anchor': 'end'};
+  const digits = Math.floor((step - 20 - band.slot * (width + 2)) / charWidth); // how many fit before the next lane
   const name = band.name?.length > digits ? digits > 2 && '…' + band.name.slice(1 - digits) : band.name;
   const fits = band.label && width > 9 && height > 20 + band.label.length * 6;
   return svg('g', {class: `band ${band.kind} ${color}`},
     svg('rect', {x: left, y: from, width, height, rx: 2}),
     fits && svg('text', {transform: `translate(${left + width / 2 - 3.5} ${from + 7}) rotate(90)`}, band.label),
-    name && svg('text', namePlace, name));
+    name && svg('text', namePosition, name));
 }
 
-// drawEvent draws the dot or the badges of an event, and its arrow if it has one.
-function drawEvent(event, places, y, badges) {
-  const {at, from, to} = placeOf(event);
-  const x = places.x.get(at);
+// drawEvent draws an event's dot or evidence badges, and its arrow if it has one.
+function drawEvent(event, layout, y, badges) {
+  const {at, from, to} = positionOf(event);
+  const x = layout.x.get(at);
   const shapes = [];
   if (from && to) {
-    const start = places.x.get(from);
-    const direction = Math.sign(places.x.get(to) - start);
-    const end = places.x.get(to) - 8 * direction;
+    const start = layout.x.get(from);
+    const direction = Math.sign(layout.x.get(to) - start);
+    const end = layout.x.get(to) - 8 * direction;
     shapes.push(svg('path.wire', {d: `M${start + 5 * direction} ${y}H${end - 4 * direction}`}));
     shapes.push(svg('path.tip', {d: `M${end} ${y}l${-7 * direction} -3.5v7z`}));
   }
@@ -144,17 +145,17 @@ function drawEvent(event, places, y, badges) {
 // A Diagram is drawn beside a list of rows. It is split into parts that are drawn when they approach the viewport,
 // so that long runs stay responsive.
 class Diagram {
-  constructor(timeline, rows, places, list) {
-    Object.assign(this, {timeline, places, list, events: []});
+  constructor(timeline, rows, layout, list) {
+    Object.assign(this, {timeline, layout, list, events: []});
     this.heights = new Float64Array(timeline.events.length + 1); // event number -> y of its row or fold
     const dense = list.classList.contains('dense');
     for (const [i, row] of rows.entries()) {
       const y = (dense ? i * 26 : row.item.offsetTop) + 13;
-      if (row.event && placeOf(row.event).at) this.events.push({event: row.event, y});
+      if (row.event && positionOf(row.event).at) this.events.push({event: row.event, y});
       for (const event of row.hidden ?? [row.event]) if (event) this.heights[event.n] = y;
     }
     this.bottom = list.offsetHeight;
-    this.bands = timeline.bands.filter(band => places.x.has(band.lane))
+    this.bands = timeline.bands.filter(band => layout.x.has(band.lane))
       .map(band => ({band, from: this.height(band.from), to: this.height(band.to)}))
       .filter(({from, to}) => to > from);
     this.messages = this.shownMessages();
@@ -165,11 +166,11 @@ class Diagram {
   }
 
   addPart(top, height) {
-    const {width} = this.places;
+    const {width} = this.layout;
     const viewBox = `0 ${top} ${width} ${height}`;
     const part = svg('svg.diagram', {width, height, viewBox, style: `top:${top}px`, 'aria-hidden': 'true'});
     this.list.append(part);
-    if (top === 0) this.draw(part); // draw it at once: a short run has no other part
+    if (top === 0) this.draw(part); // draw the first part immediately; short runs have only one
     else this.observer.observe(part);
   }
 
@@ -178,12 +179,12 @@ class Diagram {
   // shownMessages returns the messages that a visible event sends or reads, with their coordinates.
   shownMessages() {
     const shown = new Set(this.events.map(({event}) => event.message));
-    const hasNode = message => connectionOf(this.timeline, message.id).node; // an excerpt may not say which
+    const hasNode = message => connectionOf(this.timeline, message.id).node; // the node may be unknown in an excerpt
     return this.timeline.messages.filter(message => shown.has(message.id) && hasNode(message)).map(message => {
       const {client, node} = connectionOf(this.timeline, message.id);
       const ends = [laneOf('client', client), laneOf('node', node)];
       if (message.from === 'node') ends.reverse();
-      const [x1, x2] = ends.map(lane => this.places.x.get(lane));
+      const [x1, x2] = ends.map(lane => this.layout.x.get(lane));
       const y1 = this.height(message.sent);
       return {message, x1, x2, y1, y2: message.read ? Math.max(this.height(message.read), y1 + 4) : y1 + 14};
     });
@@ -192,7 +193,7 @@ class Diagram {
   draw(part) {
     this.observer.unobserve(part);
     if (part.hasChildNodes()) return;
-    const {timeline, places: {x, step, gap}} = this;
+    const {timeline, layout: {x, step, gap}} = this;
     const {y: top, height} = part.viewBox.baseVal;
     const bottom = top + height;
     const near = (from, to) => from < bottom + 40 && to > top - 40;
@@ -209,13 +210,13 @@ class Diagram {
     }
     for (const {event, y} of this.events) {
       const kind = event.causal || timeline.causal.length === 0 ? `event ${event.kind}` : 'event aside';
-      if (near(y, y)) group(kind, event.n, drawEvent(event, this.places, y, timeline.badges.get(event.n) ?? []));
+      if (near(y, y)) group(kind, event.n, drawEvent(event, this.layout, y, timeline.badges.get(event.n) ?? []));
     }
   }
 
-  // drawConflict frames two grants of one lock that overlap.
+  // drawConflict draws a box around two overlapping grants of the same lock.
   drawConflict(band, from) {
-    const x = this.places.x.get(band.lane) - 10;
+    const x = this.layout.x.get(band.lane) - 10;
     return svg('rect.conflict', {x, y: from - 3, width: 35, height: this.height(band.overlapEnd) - from + 6});
   }
 

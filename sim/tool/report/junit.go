@@ -27,18 +27,19 @@ type junitCase struct {
 	Name    string        `xml:"name,attr"`
 	Failure *junitProblem `xml:"failure"` // violations by the client
 	Error   *junitProblem `xml:"error"`   // findings with any other verdict
-	Skipped *junitProblem `xml:"skipped"` // why it has neither passed nor failed
+	Skipped *junitProblem `xml:"skipped"` // why the test case was skipped
 	Output  string        `xml:"system-out,omitempty"`
 }
 
-// A junitProblem explains a test case. Some viewers show only its message, so that is a command if there is one.
+// A junitProblem explains why a test case did not pass. Some viewers show only Message, so it holds the reproduction
+// command when there is one.
 type junitProblem struct {
 	Message string `xml:"message,attr"`
 	Text    string `xml:",chardata"`
 }
 
-// WriteJUnit writes the report as JUnit XML. The suite "sweep" holds the overall verdict and, as its output, what was
-// tested. Further suites have a test case for each finding, for each step, and for each rule in each scorecard.
+// WriteJUnit writes the report as JUnit XML. The "sweep" suite holds the overall verdict, with the sweep summary as its
+// output. The other suites contain one test case per finding, CI step and scorecard rule.
 func (r *Report) WriteJUnit(w io.Writer) error {
 	overall := junitSuite{Name: "sweep"}
 	verdict := overall.testCase("verdict")
@@ -69,8 +70,8 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 	}{Suites: suites})
 }
 
-// findingsSuite has a test case for each ID. That of a finding that no longer reproduces passes, and that of an
-// unreadable file is skipped.
+// findingsSuite returns a suite with one test case per failure ID. A case passes if its finding no longer reproduces,
+// and is skipped if its replay file is unreadable.
 func findingsSuite(findings []sweep.Finding) junitSuite {
 	s := junitSuite{Name: "findings"}
 	for _, f := range findings {

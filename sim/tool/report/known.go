@@ -8,11 +8,11 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// KnownText returns an indented line for each violation in c, known or new, and for each entry of c.Known that did not
-// occur. The lines have the IDs and shares that a [spec.Known] list takes.
+// KnownText returns an indented line for each violation in c, known or new, and for each entry in c.Known that did not
+// occur. IDs and percentages are formatted so that they can be copied into a [spec.Known] list.
 func KnownText(c *sweep.Chunk) string { return rowsText(violationRows(c)) }
 
-// knownRows is like violationRows, but returns nothing for a sweep without known violations.
+// knownRows is like violationRows, but returns nil if the sweep has no list of known violations.
 func knownRows(c *sweep.Chunk) []row {
 	if c.Known == "" {
 		return nil
@@ -28,7 +28,7 @@ func violationRows(c *sweep.Chunk) []row {
 		switch {
 		case c.TooFrequent(id):
 			share, _ := c.Known.Share(id)
-			why := "over three times the known " + share.String()
+			why := "over three times the expected " + share.String()
 			if c.Share(id) <= 3*share {
 				why += " in one directory"
 			}
@@ -41,13 +41,14 @@ func violationRows(c *sweep.Chunk) []row {
 		}
 	}
 	for _, entry := range c.UnseenKnown() {
-		unseen = append(unseen, row{Label: "not seen", Items: []string{entry + " is fixed, or needs more seeds"}})
+		unseen = append(unseen, row{Label: "not seen", Items: []string{entry + " is fixed or needs more seeds"}})
 	}
 	return slices.Concat(known, unseen, fresh)
 }
 
-// onlyKnown reports whether a broken rule is broken only by known violations. A violation can break rules other than
-// the one in its ID, so a rule that is in no ID qualifies only if all violations are known.
+// onlyKnown reports whether every violation of a broken rule is on the known list. A violation can break more rules
+// than the one its ID names. If no ID names this rule, any violation could be responsible, so all of them must be
+// known.
 func onlyKnown(c *sweep.Chunk, ruleID string) bool {
 	namesRule := spec.KnownOf(ruleID).Accepts
 	if !slices.ContainsFunc(c.ViolationIDs(), namesRule) {

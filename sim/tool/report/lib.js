@@ -42,7 +42,7 @@ const openPage = text => open(URL.createObjectURL(new Blob([text], {type: 'text/
 
 const grouped = n => Math.round(n).toLocaleString('en');
 const count = (n, noun) => `${grouped(n)} ${noun}${n === 1 ? '' : 's'}`;
-const seconds = ns => (Math.floor(ns / 1e3) / 1e6).toFixed(6) + ' s'; // rounded down, as in the text
+const seconds = ns => (Math.floor(ns / 1e3) / 1e6).toFixed(6) + ' s'; // rounded down to match the text output
 
 // duration formats nanoseconds as seconds or milliseconds.
 function duration(ns) {

@@ -1,10 +1,10 @@
-// The lines of the clients' logs on the run page. They have no numbers, and stand between the rows of the events.
+// Client log lines on the run page. They are unnumbered and appear between the event rows.
 
-// logOf returns the lines of a timeline, by the number of the last event before them. That is 0 at the start.
+// logOf groups a timeline's log lines by the number of the preceding event, using 0 for lines before the first event.
 function logOf(timeline) {
   const lines = new Map();
   const {log_dropped: dropped} = timeline.run;
-  if (dropped) lines.set(0, [{text: `[earlier lines of the logs left out: ${dropped}; --trace prints them]`}]);
+  if (dropped) lines.set(0, [{text: `[earlier log lines omitted: ${dropped}; use --trace to see them]`}]);
 
   let before = 0;
   for (const event of [...timeline.steps.values()].flat()) {
@@ -16,7 +16,7 @@ function logOf(timeline) {
   return lines;
 }
 
-// withLog returns rows with a further row for each line of a log that the view shows.
+// withLog returns a copy of rows with a row inserted for each log line that passes the view's filter.
 function withLog(rows, timeline, shows) {
   timeline.log ??= logOf(timeline);
   const after = n => (timeline.log.get(n) ?? []).filter(shows).map(log => ({log}));

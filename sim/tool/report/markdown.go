@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	summaryBytesMax = 900_000 // GitHub's limit of 1 MiB, less room for the summaries of other steps
+	summaryBytesMax = 900_000 // stays under GitHub's 1 MiB limit, leaving space for other steps' summaries
 	blockRunesMax   = 20_000  // longer code blocks are truncated
 )
 
-// WriteSummary writes the report as Markdown for a GitHub job summary: the verdict, the leading finding,
-// what was tested, the scorecard, and as many findings as fit into 900 kB.
+// WriteSummary writes the report as Markdown for a GitHub job summary. It includes the verdict, the top finding, what
+// was tested, the scorecard, and as many findings as fit in 900 kB.
 func (r *Report) WriteSummary(w io.Writer) error {
 	var b strings.Builder
 	if r.Failed == "" {
@@ -38,11 +38,11 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	if len(r.Findings) > 0 && r.Findings[0].Fails() {
 		f := &r.Findings[0]
 		text := details(f)
-		// The comment of the file tells its shrunk run, which is of no use if it is another run that fails now.
+		// Prefer the replay file's comment, which describes the shrunk run, unless the file now fails differently.
 		if file, err := replay.Load(f.ReplayFile); err == nil && f.Replay != sweep.FailsDifferently && f.Note == "" {
 			text = cmp.Or(file.Comment, text)
 		}
-		b.WriteString("\n### The leading finding\n\n" + codeBlock(text) + commandBlock(f))
+		b.WriteString("\n### Top finding\n\n" + codeBlock(text) + commandBlock(f))
 	}
 
 	for _, t := range r.Totals {
@@ -69,7 +69,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	return err
 }
 
-// codeBlock returns text as an indented code block, which, unlike a fenced one, the text cannot close.
+// codeBlock formats text as a Markdown code block. It uses indentation because the text could contain a closing fence.
 func codeBlock(text string) string {
 	return fmt.Sprintf("    %.*s\n\n", blockRunesMax, strings.ReplaceAll(strings.Trim(text, "\n"), "\n", "\n    "))
 }
@@ -84,7 +84,7 @@ func commandBlock(f *sweep.Finding) (text string) {
 	return text + "To reproduce it with the same code:\n\n```sh\n" + f.Command + "\n```\n"
 }
 
-// escapeMarkdown returns text as one line without markup.
+// escapeMarkdown joins text into a single line and escapes Markdown syntax.
 func escapeMarkdown(text string) string {
 	var b strings.Builder
 	for _, c := range strings.ReplaceAll(text, "\n", " ") {

@@ -1,9 +1,9 @@
-// The sweep report: first the findings, then the coverage.
+// The sweep report page. It shows the findings, followed by coverage.
 
 const night = JSON.parse(await data('night'));
 const probes = night.total.probes ?? {};
 
-// The rows and columns of the heat map: the label of each fault, and the stages of a request.
+// The heat map has one row per fault and one column per request stage.
 const faults = {
   'caller.cancel': 'caller cancels',
   'close': 'client is closed',
@@ -32,7 +32,7 @@ const stages = ['unsent', 'writing', 'sent', 'queued', 'granted', 'releasing'];
 
 const compact = n => n >= 1e6 ? (n / 1e6).toPrecision(3) + ' M' : n >= 1e4 ? Math.round(n / 1e3) + 'k' : grouped(n);
 const percent = (n, all) => Math.round(100 * n / all) + ' %';
-const share = (n, all) => n === 0 ? 'none' : n * 10 > all ? percent(n, all) : `one in ${grouped(all / n)}`;
+const proportion = (n, all) => n === 0 ? 'none' : n * 10 > all ? percent(n, all) : `one in ${grouped(all / n)}`;
 const bad = n => ({class: n > 0 ? 'bad' : ''});
 const bar = (part, kind = '') =>
   html('i', {class: 'bar ' + kind}, part > 0 && html('b', {style: `width:max(1px, ${100 * part}%)`}));
@@ -43,7 +43,7 @@ const table = (heads, rows) => html('table',
 const jobSteps = night.job_steps ?? [];
 const failedSteps = jobSteps.filter(s => s.status !== 0);
 
-// drawSteps lists the outcomes of other programs, with the output of those that failed.
+// drawSteps lists the outcome of each CI step, including the output of failed steps.
 function drawSteps() {
   if (jobSteps.length === 0) return '';
   const outcome = s => ({'-1': 'did not finish', '-2': 'was skipped'})[s.status] ?? `failed with status ${s.status}`;
@@ -64,7 +64,7 @@ function drawHeadline() {
       reasons ? 'Not passed.' : 'No failures.'),
     reasons && html('p.rule', html('b.bad', reasons)),
     html('p.rule', html('b', bad(failed), `${grouped(failed)} of ${grouped(runs)} runs`),
-      ` fail: ${share(failed, runs)}. ${compact(steps)} steps, ${compact(operations)} operations.`,
+      ` fail: ${proportion(failed, runs)}. ${compact(steps)} steps, ${compact(operations)} operations.`,
       missing?.length > 0 && html('b.bad', ` Required probes never hit: ${missing.join(', ')}.`)));
 }
 
@@ -82,13 +82,14 @@ function drawFinding(f, i) {
       html('p.rule', f.file || f.commit && `Found at commit ${f.commit}.`),
       f.command && command(f.command)),
     html('p.figure', html('b', grouped(f.runs)), f.runs === 1 ? 'run' : 'runs'),
-    html('p.figure', f.fails && [html('b', grouped(f.steps)), 'steps, shortest run']),
+    html('p.figure', f.fails && [html('b', grouped(f.steps)), 'steps in shortest run']),
     html('ul',
       scenarios.slice(0, 4).map(([name, n]) => html('li', html('span', name), bar(n / max, 'bad'), grouped(n))),
       more > 0 && html('li', `and ${count(more, 'more scenario')}`)));
 }
 
-// drawScorecard draws the status of every invariant in one sweep. Only the first, which failed most, starts unfolded.
+// drawScorecard draws the status of every rule in one sweep. Only the first scorecard, which has the most failures, is
+// initially expanded.
 function drawScorecard({label, rows}, i) {
   const lines = rows.map(row => html('tr', {class: {broken: 'broken', held: ''}[row.status] ?? 'untested'},
     html('th', {scope: 'row'}, row.rule),
@@ -106,12 +107,12 @@ function drawScenarios() {
     html('th', {scope: 'row'}, s.name),
     html('td', grouped(s.runs)),
     html('td', bad(s.failed), grouped(s.failed)),
-    html('td', {title: share(s.failed, s.runs)}, bar(rate(s) / max, 'bad'))));
+    html('td', {title: proportion(s.failed, s.runs)}, bar(rate(s) / max, 'bad'))));
   return html('section', title('Scenarios', 'highest failure rate first'),
     table(['scenario', 'runs', 'failed', 'rate'], rows));
 }
 
-// drawFaults draws the heat map. The color of a cell follows the logarithm of its count.
+// drawFaults draws the fault heat map. Cells are colored by count on a logarithmic scale.
 function drawFaults() {
   const counts = Object.keys(faults).map(fault => stages.map(stage => probes[`stage/${fault}/${stage}`] ?? 0));
   const max = Math.log(1 + Math.max(1, ...counts.flat()));
@@ -119,14 +120,14 @@ function drawFaults() {
   const cell = n => html('td', {title: grouped(n), style: heat(n)}, compact(n));
   const rows = Object.entries(faults).map(([fault, name], i) =>
     html('tr', html('th', {scope: 'row', title: fault}, name), counts[i].map(cell)));
-  return html('section.heat', title('Fault coverage', 'by the stage of the request'),
+  return html('section.heat', title('Fault coverage', 'by request stage'),
     table(['fault', ...stages], rows));
 }
 
 function drawRules() {
   const rules = Object.entries(probes).filter(([name]) => /^[a-z-]+\/[a-z-]+$/.test(name));
   const max = Math.log(1 + Math.max(1, ...rules.map(([, n]) => n)));
-  return html('section', title('Coverage of the core', 'rarest probe first, on a logarithmic scale'),
+  return html('section', title('Client core coverage', 'rarest probe first, on a logarithmic scale'),
     html('ul.rules', rules.sort((a, b) => a[1] - b[1]).map(([name, n]) => {
       const [rule, branch] = name.split('/');
       const missing = night.missing?.includes(name);
@@ -140,6 +141,6 @@ fill(document.getElementById('night-page'),
   html('ol.findings', night.findings.map(drawFinding)),
   drawSteps(),
   html('section', title('What was tested', 'in all runs'), drawSummary(night.summary)),
-  html('section', title('Scorecard', 'with the seeds that exercised each rule'), night.scorecards?.map(drawScorecard)),
+  html('section', title('Scorecard', 'how many seeds exercised each rule'), night.scorecards?.map(drawScorecard)),
   html('div.halves', drawScenarios(), drawFaults()),
   night.core && drawRules());

@@ -13,18 +13,18 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// nightData is the input of night.js.
+// sweepPageData is the data that night.js renders as the sweep report.
 type nightData struct {
-	Builds     []sim.Hash    `json:"builds"` // the latest of each client
-	Began      string        `json:"began"`  // when the latest sweep began, in a sentence
-	Total      sweep.Sum     `json:"total"`  // of all sweeps of those builds, without its findings
+	Builds     []sim.Hash    `json:"builds"` // latest build of each client
+	Began      string        `json:"began"`  // sentence giving the start time of the latest sweep
+	Total      sweep.Sum     `json:"total"`  // totals across all sweeps of Builds, excluding findings
 	Failed     uint64        `json:"failed"`
 	Summary    []row         `json:"summary"`
 	Scorecards []scorecard   `json:"scorecards"`
 	Findings   []findingRow  `json:"findings"`
 	Scenarios  []scenarioRow `json:"scenarios"`
-	Core       bool          `json:"core"`    // the client is the core, whose probes are worth showing
-	Missing    []string      `json:"missing"` // coverage probes that should have been hit and were not
+	Core       bool          `json:"core"`    // whether the core was swept; if so, its coverage is shown
+	Missing    []string      `json:"missing"` // required coverage probes that were never hit
 	JobSteps   []Step        `json:"job_steps"`
 	Reasons    string        `json:"reasons"` // see [Report.Failed]
 }
@@ -38,8 +38,8 @@ type findingRow struct {
 	*sweep.Finding
 	Title string `json:"title"`
 	Fails bool   `json:"fails"`
-	State string `json:"state"` // its headline, unless seeds of the latest build have hit it
-	File  string `json:"file"`  // what its replay file has done, unless seeds have hit it
+	State string `json:"state"` // headline; empty if the latest build's seeds hit the finding
+	File  string `json:"file"`  // result of running the replay file; see fileText
 	Rule  string `json:"rule"`  // text of the violated rule or property
 	Steps int64  `json:"steps"` // length of the shortest failing run
 }
@@ -94,7 +94,8 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		}
 		file, err := replay.Load(f.ReplayFile)
 		if err == nil && row.Fails && i < runPagesMax && r.Session.CanRun(file.Spec) {
-			// It may be a fuzzed run that fails. If this program is not the build that was swept, it may be none.
+			// Replay first to find the failing run, which may be a fuzzed variant of the file. If this binary differs
+			// from the build that was swept, the failure may not reproduce at all.
 			if again := r.Session.Replay(file, false); again.State.Fails() {
 				if err := p.addRunPage(fmt.Sprint("page-", i), Explain(r.Session, again.File), &row); err != nil {
 					return err
@@ -110,7 +111,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	return p.write(w, "night.html", "page.css", "night.css", "lib.js", "night.js")
 }
 
-// addRunPage embeds the run page of a finding, and updates the finding's row to match the shrunk run.
+// addRunPage embeds a finding's run page and updates its row to match the shrunk run.
 func (p *page) addRunPage(id string, r *Run, row *findingRow) error {
 	run := &r.Timelines[0].Run
 	row.Title = cmp.Or(run.Title, row.Title)

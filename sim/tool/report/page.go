@@ -11,15 +11,15 @@ import (
 	"text/template"
 )
 
-// assets are inlined in the pages. Go supplies only data, which the scripts turn into text and graphics in the
-// browser. run.js and night.js are the entry points, and each script starts with a comment on its role.
+// assets holds the files that are inlined into the HTML pages. The Go code supplies only data, which the scripts render
+// in the browser. The entry points are run.js and night.js.
 //
 //go:embed *.html *.css *.js
 var assets embed.FS
 
 var pageTemplate = template.Must(template.ParseFS(assets, "page.html"))
 
-// A page is the input of pageTemplate.
+// A page is the data passed to pageTemplate.
 type page struct {
 	Title  string
 	Body   string
@@ -28,8 +28,8 @@ type page struct {
 	Data   []dataBlock
 }
 
-// A dataBlock is data for the scripts. Text is gzipped, which shrinks a long run to a tenth, and then base64-encoded,
-// so that no content can close the enclosing element.
+// A dataBlock is data embedded in a page for its scripts to read. Text is gzipped, which makes a long run about ten
+// times smaller, and then base64-encoded so that it cannot close the enclosing script element.
 type dataBlock struct{ ID, Text string }
 
 // add adds the output of render as a data block.

@@ -10,32 +10,33 @@ import (
 	"ticketing/model/trace"
 )
 
-// plotColumns is the width of a plot. It has one mark of a kind per column and latency, however long the run is.
+// plotColumns is a plot's horizontal resolution. Points with the same column, latency and outcome are merged, which
+// bounds the plot's size for long runs.
 const plotColumns = 600
 
-// A plot is the overview of a whole run, like the latency plot of a Jepsen report. Times are column numbers.
+// A plot is an overview of a whole run, similar to Jepsen's latency plots. Times are expressed as column numbers.
 type plot struct {
 	Columns    int        `json:"columns"`
 	End        trace.Time `json:"end_ns"`
 	Operations int        `json:"operations"`
 	Failure    int        `json:"failure"` // -1 if the run passes
 
-	// Points has the time and the latency of the operations, by outcome. Latencies are in nanoseconds, rounded down.
+	// Points maps each outcome to its operations' (column, latency) pairs. Latencies are in nanoseconds, rounded down.
 	Points  map[string][][2]int64 `json:"points"`
-	Bursts  [][2]int              `json:"bursts"`  // first and last column
-	Leaders []int                 `json:"leaders"` // when another node becomes the leader
+	Bursts  [][2]int              `json:"bursts"`  // first and last column of each fault burst
+	Leaders []int                 `json:"leaders"` // columns in which the leader changed
 }
 
-// A plotter collects the events that a plot marks. It leaves out the bursts in which no fault occurs.
+// A plotter collects the fault bursts and leader changes to show in a plot. It omits bursts that injected no faults.
 type plotter struct {
 	bursts  [][2]trace.Time
 	leaders []trace.Time
 	leader  int16
-	began   trace.Time // of the current burst, until it has a fault; otherwise Never
+	began   trace.Time // start of the current burst if it has injected no fault yet; otherwise Never
 }
 
 func (p *plotter) observe(e *trace.Event) {
-	// A fault that also strikes between bursts says nothing about this one.
+	// Ignore faults that can also occur between bursts, because the burst may not have caused them.
 	ofBurst := e.Fault != fault.None && e.Fault.Row().When == fault.InBursts
 	if ofBurst && !e.IsDetail() && p.began != trace.Never {
 		p.bursts = append(p.bursts, [2]trace.Time{p.began, trace.Never})
@@ -60,9 +61,10 @@ func (p *plotter) observe(e *trace.Event) {
 	}
 }
 
-// plot returns the plot of the run with history h, which fails at the given time or trace.Never.
+// plot builds the plot for history h. failure is the time of the run's failure, or trace.Never if it passed.
 func (p *plotter) plot(h *model.History, failure trace.Time) *plot {
-	// The run may idle for long after its last operation, until the leases and the last burst have ended.
+	// End the plot at the last operation. The run may then sit idle for a long time, waiting for leases to expire and
+	// the last fault burst to end.
 	var end trace.Time
 	for i := range h.Ops {
 		if !h.Ops[i].Lane {
@@ -99,7 +101,7 @@ func (p *plotter) plot(h *model.History, failure trace.Time) *plot {
 	return v
 }
 
-// coarse rounds a latency in nanoseconds down to three significant bits, and up to 100 µs.
+// coarse clamps a latency in nanoseconds to at least 100 µs, then rounds it down to three significant bits.
 func coarse(latency int64) int64 {
 	latency = max(latency, int64(100*time.Microsecond))
 	shift := bits.Len64(uint64(latency)) - 3

@@ -1,9 +1,10 @@
-// The plot of a long run: the latency and outcome of its operations over time, with bursts and leader changes.
+// The latency plot for a long run. It shows each operation's latency and outcome over time, along with fault bursts and
+// leader changes.
 
 // Later outcomes are drawn over earlier ones, so the common ones come first.
 const outcomes = ['released', 'granted', 'not-found', 'timed-out', 'busy', 'not-sent', 'indeterminate'];
 
-// drawPlot draws the plot of a run with so many steps. It frames the time of the events in zoomed, if there are any.
+// drawPlot draws a run's latency plot. If zoomed contains events, it draws a box around their time range.
 function drawPlot(plot, title, steps, zoomed, width) {
   const [left, top, bottom] = [76, 8, 148];
   const right = width - 10;
@@ -36,14 +37,14 @@ function drawPlot(plot, title, steps, zoomed, width) {
   ];
 
   const key = (shape, name) => html('span', svg('svg.key', {width: 10, height: 10}, shape), name);
-  const caption = `Latency of the ${count(plot.operations, 'operation')} of ${title}`;
+  const caption = `Latency of the ${count(plot.operations, 'operation')} in ${title}`;
   return html('figure.plot',
     html('figcaption', html('span', html('b', caption + ': '), `steps 0 to ${steps}, 0 s to ${seconds(plot.end_ns)}`),
       outcomes.filter(name => plot.points[name])
         .map(name => key(svg('path.points.' + name, {d: 'M5 5h0'}), name.replace('-', ' '))),
-      plot.bursts && key(svg('rect.burst', {width: 10, height: 10}), 'burst of faults'),
+      plot.bursts && key(svg('rect.burst', {width: 10, height: 10}), 'fault burst'),
       plot.leaders && key(svg('path.election', {d: 'M5 0v10'}), 'leader change'),
-      zoomed?.[0] && key(svg('rect.zoomed', {x: 1, y: 1, width: 8, height: 8}), 'span of the overview'),
+      zoomed?.[0] && key(svg('rect.zoomed', {x: 1, y: 1, width: 8, height: 8}), 'range shown in the overview'),
       plot.failure >= 0 && key(svg('path.contradiction', {d: 'M5 0v10'}), 'failure')),
     svg('svg', {width, height: bottom + 20, role: 'img', 'aria-label': caption}, shapes));
 }

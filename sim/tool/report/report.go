@@ -32,11 +32,11 @@ type Report struct {
 	Failed   string          // why the sweeps did not pass; empty if they did
 	Totals   []*sweep.Total  // one total per Spec and build, most failures first
 	Findings []sweep.Finding // see [sweep.Ranked]
-	Steps    []Step          // the outcomes of other programs
-	Session  *sweep.Session  // replays the findings of its client for their pages; may be nil
+	Steps    []Step          // outcomes of other CI steps
+	Session  *sweep.Session  // replays findings to generate their HTML pages; may be nil
 
-	Night   string    // the night that the report was asked for, or ""
-	LeftOut []string  // the clients that have results, but no sweep in Night
+	Night   string    // the requested nightly run ID, or ""
+	LeftOut []string  // clients omitted because they were not swept in that nightly run
 	Began   time.Time // when the latest sweep began; zero if there is none
 
 	Gaps       []sweep.Gap // see [sweep.Results.Gaps]
@@ -44,11 +44,11 @@ type Report struct {
 	Stale      []string    // see [sweep.Results.Stale]
 }
 
-// New returns a report of the results of any number of clients and builds. The caller sets Failed, Steps and Session.
+// New builds a report from the results of any number of clients and builds. The caller sets Failed, Steps and Session.
 //
-// If night is not empty, the report is about the clients that were swept under that name, and only that night must be
-// complete. The directories of a client that the nights no longer test would otherwise count for ever. If no sweep has
-// the name, the report has all clients, and a Gap that has only the name.
+// If nightlyID is not empty, the report covers only the clients swept in that nightly run, and only that run must be
+// complete. This keeps a retired client's old results from affecting every future report. If no sweep has that ID, the
+// report covers all clients and includes a Gap with only the ID set.
 func New(night string, all ...*sweep.Results) *Report {
 	r := &Report{Night: night}
 	hasNight := func(results *sweep.Results) bool { return results.HasNight(night) }
@@ -110,15 +110,15 @@ func (r *Report) WriteJSON(w io.Writer) error {
 	return enc.Encode(doc)
 }
 
-// whenText names the night and says when the latest sweep began, so that a reader can tell an old report. It is "" if
-// there is no sweep.
+// whenText describes the nightly run and the start time of the latest sweep, so that readers can recognize a stale
+// report. It returns "" if there are no sweeps.
 func (r *Report) whenText() string {
 	if r.Began.IsZero() {
 		return ""
 	}
 	text := "The latest sweep began on " + r.Began.UTC().Format("2006-01-02 at 15:04 UTC.")
 	if r.Night != "" {
-		text = fmt.Sprintf("This is the report of the night %s. %s", r.Night, text)
+		text = fmt.Sprintf("This report covers nightly run %s. %s", r.Night, text)
 	}
 	return strings.TrimSpace(text + " " + r.LeftOutText())
 }
@@ -128,10 +128,10 @@ func (r *Report) LeftOutText() string {
 	if len(r.LeftOut) == 0 {
 		return ""
 	}
-	return "Not swept in this night, and so left out: " + strings.Join(r.LeftOut, ", ") + "."
+	return "Omitted clients (not swept in this nightly run): " + strings.Join(r.LeftOut, ", ") + "."
 }
 
-// The files of a report. .ci/steps.sh knows them too.
+// Names of the report files. Keep them in sync with .ci/steps.sh.
 const (
 	JSONFile    = "findings.json"
 	SummaryFile = "summary.md"
@@ -142,14 +142,14 @@ const (
 // Save writes the report in all formats to the directory dir, which must exist.
 func (r *Report) Save(dir string) error {
 	return cmp.Or(
-		WriteFile(filepath.Join(dir, JSONFile), r.WriteJSON), // It comes first because Remove goes by it.
+		WriteFile(filepath.Join(dir, JSONFile), r.WriteJSON), // Written first: Remove uses it to recognize a report.
 		WriteFile(filepath.Join(dir, SummaryFile), r.WriteSummary),
 		WriteFile(filepath.Join(dir, JUnitFile), r.WriteJUnit),
 		WriteFile(filepath.Join(dir, HTMLFile), r.WriteHTML))
 }
 
-// Remove deletes what [Report.Save] has written to dir, so that nobody takes it for the report of later results. It
-// does nothing if dir has no report, because a file such as summary.md is then somebody else's.
+// Remove deletes the files that [Report.Save] wrote to dir, so that a stale report is not mistaken for a current one.
+// If dir contains no report, Remove does nothing, to avoid deleting an unrelated file with a name like summary.md.
 func Remove(dir string) error {
 	if text, _ := os.ReadFile(filepath.Join(dir, JSONFile)); !bytes.Contains(text, []byte(`"sweeps":`)) {
 		return nil

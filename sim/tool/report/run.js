@@ -3,17 +3,17 @@
 const timelines = await Promise.all(
   ['short', 'full'].filter(hasData).map(async id => readTimeline(id, await data(id))));
 const summaries = JSON.parse(await data('summaries')); // one for each timeline
-const picture = await data('history'); // Porcupine's visualization, as an HTML document
-const plot = JSON.parse(await data('plot')); // of the last timeline, or null
+const visualization = await data('history'); // Porcupine's visualization, as an HTML document
+const plot = JSON.parse(await data('plot')); // latency plot for the last timeline, or null
 const byId = id => document.getElementById(id);
-const shortRun = 40; // a run with at most this many events gets no strip and no filters
+const shortRun = 40; // runs with at most this many events have no overview strip and no lock or client filters
 const tinyRun = 20; // a run with at most this many events starts with all of them visible
 
 // page is the state of the user interface.
 const page = {
   timeline: timelines[0],
   view: undefined, // one of viewsOf(timeline)
-  opened: new Set(), // numbers of the events that the user has unfolded
+  opened: new Set(), // numbers of the events that the user expanded
   current: 0, // number of the current event
   rows: [],
   diagram: undefined,
@@ -25,7 +25,7 @@ const nameOf = timeline =>
   timelines.length === 1 ? 'the run' : `the ${timeline.id === 'full' ? 'original' : 'shrunk'} run`;
 const lastEvidence = ({evidence, events}) => Math.max(0, ...evidence.map(item => item.event ?? 0)) || events.length;
 
-// viewsOf returns the filters of a timeline. The last one shows everything.
+// viewsOf returns the event filters available for a timeline. The last one shows everything.
 function viewsOf(timeline) {
   const {excerpt} = timeline.run;
   const all = excerpt ? `steps ${excerpt.first_step} to ${excerpt.last_step}` : 'everything';
@@ -37,7 +37,8 @@ function viewsOf(timeline) {
       ...[...timeline.clients].sort().map(name => ({name: 'client ' + name, shows: event => event.client === name})));
   }
   if (timeline.causal.length > 0) {
-    views.unshift({name: `what led to it: ${count(timeline.causal.length, 'event')}`, shows: event => event.causal});
+    const name = `leading to the failure: ${count(timeline.causal.length, 'event')}`;
+    views.unshift({name, shows: event => event.causal});
   }
   return views;
 }
@@ -89,11 +90,11 @@ function drawViews() {
     viewsOf(page.timeline).map(view =>
       button(view.name, choose(view), {'aria-pressed': String(view.name === page.view.name)})),
     html('span.others',
-      picture && button('the history, drawn by Porcupine', () => openPage(picture)),
+      visualization && button('the history in Porcupine', () => openPage(visualization)),
       other && button(`${nameOf(other)}: ${count(other.run.steps, 'step')}`, change)));
 }
 
-// drawLines draws the list of events, and the diagram beside it.
+// drawLines draws the event list and the sequence diagram beside it.
 function drawLines() {
   const {timeline, view, opened} = page;
   const list = byId('lines');
@@ -102,30 +103,30 @@ function drawLines() {
   page.rows = withLog(page.rows, timeline, view.shows);
   const lanes = lanesOf(timeline, page.rows);
   const digits = Math.max(2, String(timeline.run.steps).length);
-  const places = placeLanes(lanes, list.clientWidth, digits);
+  const layout = placeLanes(lanes, list.clientWidth, digits);
   const items = page.rows.map(row => (row.item = drawRow(row)));
   const blocks = [];
   for (let i = 0; i < items.length; i += 100) blocks.push(html('ol', items.slice(i, i + 100)));
   list.classList.toggle('dense', items.length > 1000);
-  list.style.setProperty('--diagram', places.width + 'px');
+  list.style.setProperty('--diagram', layout.width + 'px');
   list.style.setProperty('--digits', digits);
   fill(list, blocks);
   const shown = page.rows.filter(row => row.event).map(row => row.event);
   fill(byId('span'), shown.length > 0 && [html('b', `Diagram of ${nameOf(timeline)}: `), spanOf(shown)]);
-  fill(byId('lanes'), drawHeads(timeline, lanes, places));
-  page.diagram = new Diagram(timeline, page.rows, places, list);
+  fill(byId('lanes'), drawHeads(timeline, lanes, layout));
+  page.diagram = new Diagram(timeline, page.rows, layout, list);
   mark(page.current);
 }
 
 function drawRow(row) {
   if (row.pause) return html('li.pause', duration(row.pause) + ' later');
-  if (row.resumes) return html('li.pause', `before step ${row.resumes}, the page has only what led to the failure`);
+  if (row.resumes) return html('li.pause', `before step ${row.resumes}, only the failure's causes are shown`);
   if (row.hidden) return drawFold(row);
   if (row.log) return drawLog(row.log);
   const {event, starts} = row;
   const {timeline} = page;
   const numbers = timeline.badges.get(event.n) ?? [];
-  const text = numbers.length > 0 ? event.text : event.brief ?? event.text; // in evidence, any detail can matter
+  const text = numbers.length > 0 ? event.text : event.brief ?? event.text; // never abbreviate evidence
 
   const item = html('li.line', {id: idOf(event.n), tabindex: -1},
     html('a', {href: '#' + idOf(event.n), tabindex: -1, title: 'link to this event'}, starts ? event.step : '#'),
@@ -138,7 +139,7 @@ function drawRow(row) {
   return item;
 }
 
-// drawFold draws the button that stands for hidden events. A small fold is only a mark in the margin.
+// drawFold draws a button that expands a group of hidden events. A small group gets only a mark in the margin.
 function drawFold(row) {
   const name = count(row.hidden.length, 'more event') + (row.elapsed >= 1e6 ? ', ' + duration(row.elapsed) : '');
   const few = row.hidden.length < 3 && row.next && !(row.elapsed >= 1e7);
@@ -146,7 +147,7 @@ function drawFold(row) {
     button(few ? '⋮' : name, () => unfold(row), {title: name, 'aria-label': name}));
 }
 
-// unfold reveals up to 12 events of a fold, and scrolls so that the row after the fold does not move.
+// unfold reveals up to 12 hidden events and scrolls so that the following row stays in place.
 function unfold({hidden, next}) {
   const near = next ? hidden.slice(-12) : hidden.slice(0, 12);
   const top = () => itemOf(next?.n)?.getBoundingClientRect().top ?? 0;
@@ -174,8 +175,8 @@ function mark(n) {
     html('ul', timeline.steps.get(event.step).map(line => html(line === event ? 'li.this' : 'li', line.text))));
 }
 
-// select focuses event n, unfolding its neighbors if it is hidden. The URL follows after a delay, because browsers
-// limit the rate of history updates.
+// select focuses event n, revealing it and its neighbors if it is hidden. The URL update is debounced because browsers
+// rate-limit history changes.
 function select(n) {
   const {timeline} = page;
   if (!timeline.events[n - 1]) return;
@@ -240,11 +241,11 @@ function drawOverview() {
   fill(byId('latency'), plot && drawPlot(plot, nameOf(original), original.run.steps, zoomed, strip.clientWidth));
   fill(strip, timeline.complete.length > shortRun && [
     html('p.caption', html('b', `Overview of ${nameOf(timeline)}: `), spanOf(timeline.complete),
-      '; spaced by events, not by time'),
+      '; events are evenly spaced, so time is not to scale'),
     drawStrip(timeline, strip.clientWidth, select)]);
 }
 
-// follow selects the event that the URL fragment names.
+// follow selects the event identified by the URL fragment.
 function follow() {
   const [, id, n] = location.hash.match(/^#(\w+)-(\d+)$/) ?? [];
   const timeline = timelines.find(timeline => timeline.id === id);
@@ -259,7 +260,7 @@ function drawLegend() {
   const shapes = [
     [message('read'), 'arrived'],
     [message('lost'), 'lost'],
-    [message('late'), 'came too late'],
+    [message('late'), 'arrived too late'],
     [message('read', 'forged'), 'forged'],
     [message('in flight'), 'still in flight'],
     ...Object.entries({waits: 'waits', holds: 'holds', releases: 'releases', leads: 'leads', open: 'connection',

@@ -21,10 +21,11 @@ type Run struct {
 	// History is Porcupine's HTML visualization of the last run. It is empty if there is nothing to show.
 	History string
 
-	plot *plot // of the last run; nil if that is short
+	plot *plot // latency plot for the last timeline; nil if the run is short
 }
 
-// The operations that a run needs for a plot, and the most that Porcupine's visualization can show.
+// The latency plot is drawn for runs with at least plotOpsMin operations, and Porcupine's visualization for runs with
+// at most visualizationOpsMax.
 const (
 	plotOpsMin    = 100
 	pictureOpsMax = 2000
@@ -52,7 +53,8 @@ func Explain(s *sweep.Session, files ...*replay.File) *Run {
 	if len(h.Ops) >= plotOpsMin {
 		r.plot = marks.plot(h, failure)
 	}
-	if len(h.Ops) > 0 && len(h.Ops) <= pictureOpsMax && checker.New().Visualize(&history, h, checker.Check(h)) == nil {
+	if len(h.Ops) > 0 && len(h.Ops) <= pictureOpsMax &&
+		checker.New().Visualize(&history, h, checker.Check(h)) == nil {
 		r.History = history.String()
 	}
 	return r

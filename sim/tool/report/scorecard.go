@@ -18,8 +18,8 @@ type scoreRow struct {
 	Rule      string         `json:"rule"`
 	Statement string         `json:"statement"`
 	Status    summary.Status `json:"status"`
-	Detail    string         `json:"detail"`  // continues Status, as in "in 12 seeds"; may be empty
-	Command   string         `json:"command"` // shows the first violation; empty unless the rule is broken
+	Detail    string         `json:"detail"`  // text that follows Status, such as "in 12 seeds"; may be empty
+	Command   string         `json:"command"` // reproduces the first violation; empty unless the rule is broken
 	Known     bool           `json:"known"`   // the rule is broken, but only by known violations
 }
 
@@ -47,8 +47,9 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 	return rows
 }
 
-// ruleCommand returns the command that shows a violation in a seed, even if it is known. If id belongs to an invariant,
-// only that is checked, because another may fail earlier. It returns "" if the seeds of c may not fail by themselves.
+// ruleCommand returns a command that reproduces violation id in the given seed, even if id is on the known list. For an
+// invariant, the command checks only that invariant, because another one might fail first. ruleCommand returns "" if
+// the sweep found nondeterminism, since its seeds might not fail when run in isolation.
 func ruleCommand(c *sweep.Chunk, id string, seed uint64) string {
 	if slices.ContainsFunc(c.Findings, func(f sweep.Finding) bool { return property.NeedsRepeat(f.Example.Property) }) {
 		return ""
@@ -65,7 +66,7 @@ func ruleCommand(c *sweep.Chunk, id string, seed uint64) string {
 	return SeedCommand(seed, s)
 }
 
-// RuleCommands maps each invariant that a seed of c broke to the command that shows its first violation.
+// RuleCommands maps each invariant violated in c to a command that reproduces its first violation.
 func RuleCommands(c *sweep.Chunk) map[string]string {
 	commands := map[string]string{}
 	for _, row := range scoreRows(c) {
@@ -80,7 +81,7 @@ func RuleCommands(c *sweep.Chunk) map[string]string {
 func ScorecardText(c *sweep.Chunk) string {
 	const format = "  %-20s  %s\n"
 	var b strings.Builder
-	b.WriteString("rules, with the seeds in which the client could have broken them:\n")
+	b.WriteString("contract rules, and how many seeds exercised each:\n")
 	for _, row := range scoreRows(c) {
 		fmt.Fprintf(&b, format, row.Rule, row.result())
 		if row.Command != "" {
@@ -90,13 +91,13 @@ func ScorecardText(c *sweep.Chunk) string {
 	return b.String()
 }
 
-// briefRuleRows counts the invariants by their status, and names those that are broken.
+// briefRuleRows counts the contract rules by status and lists the broken ones. It does not count policy rules.
 func briefRuleRows(s *summary.Scorecard) []row {
 	if len(s.With(summary.NotChecked)) == len(s) {
 		return []row{{Label: "rules", Items: []string{string(summary.NotChecked)}}}
 	}
 
-	counts := []string{fmt.Sprintf("%d of %d held", len(s.With(summary.Held)), len(s))}
+	counts := []string{fmt.Sprintf("%d of %d contract rules held", len(s.With(summary.Held)), len(s))}
 	for _, status := range []summary.Status{summary.NotExercised, summary.NotObservable, summary.NotChecked} {
 		if n := len(s.With(status)); n > 0 {
 			counts = append(counts, fmt.Sprintf("%d %s", n, status))
@@ -116,7 +117,7 @@ func briefRuleRows(s *summary.Scorecard) []row {
 	return rows
 }
 
-// ruleRows is like briefRuleRows, but also names the invariants that were not tested, and the rarest that held.
+// ruleRows is like briefRuleRows, but also lists the untested rules and the least-exercised rule that held.
 func ruleRows(s *summary.Scorecard) []row {
 	rows := briefRuleRows(s)
 
@@ -139,10 +140,10 @@ func ruleRows(s *summary.Scorecard) []row {
 	return rows
 }
 
-// scorecardMarkdown renders the scorecard as a table, which is folded unless a rule is broken.
+// scorecardMarkdown renders the scorecard as a table, which is collapsed unless a rule is broken.
 func scorecardMarkdown(c *sweep.Chunk) string {
 	var b strings.Builder
-	b.WriteString("| rule | result | to see it |\n|---|---|---|\n")
+	b.WriteString("| rule | result | to reproduce |\n|---|---|---|\n")
 	for _, row := range scoreRows(c) {
 		if row.Status == summary.Broken {
 			fmt.Fprintf(&b, "| **%s** | %s | <code>%s</code> |\n", row.Rule, row.result(), escapeMarkdown(row.Command))
@@ -156,8 +157,8 @@ func scorecardMarkdown(c *sweep.Chunk) string {
 	return "\n<details><summary>Scorecard</summary>\n\n" + b.String() + "\n</details>\n"
 }
 
-// scorecardSuite renders the scorecard with a test case per invariant. Those not tested are skipped, and so
-// are those that are known to be broken.
+// scorecardSuite renders the scorecard as a JUnit suite with one test case per rule. Untested rules and rules with only
+// known violations are marked as skipped.
 func scorecardSuite(c *sweep.Chunk) junitSuite {
 	s := junitSuite{Name: "rules of " + c.Label()}
 	for _, row := range scoreRows(c) {

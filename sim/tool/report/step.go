@@ -14,21 +14,21 @@ import (
 // or "skipped", and is empty until the step has finished.
 const StepFile = "exit-status"
 
-// The values of Step.Status that are no exit status.
+// Special values of Step.Status for steps that have no exit status.
 const (
-	Unfinished = -1 // it never started, or was killed
-	Skipped    = -2 // the machine lacks something that it needs
+	Unfinished = -1 // the step never started or was killed
+	Skipped    = -2 // a prerequisite is missing on this machine
 )
 
-// tailBytes is how much of each output stream of a failed step a report shows.
+// tailBytes limits how much of a failed step's stdout and stderr a report shows. It applies to each stream separately.
 const tailBytes = 8 << 10
 
-// A Step is the outcome of any program that belongs in a report, such as the model checker or a test. It is stored as
-// a directory with a [StepFile] and the optional files "stdout" and "stderr".
+// A Step is the outcome of a CI step to include in a report, such as a model checker or test run. It is stored as a
+// directory containing a [StepFile] and optional "stdout" and "stderr" files.
 type Step struct {
 	Name   string `json:"name"`             // the name of the directory
 	Status int    `json:"status"`           // the exit status, Unfinished or Skipped
-	Output string `json:"output,omitempty"` // unless Status is 0, the last 8 KiB of stdout and of stderr
+	Output string `json:"output,omitempty"` // last 8 KiB each of stdout and stderr; empty if Status is 0
 }
 
 // ReadStep reads the step in dir. It returns an error if a file is unreadable or the [StepFile] is missing.

@@ -1,4 +1,4 @@
-// The overview strip above a long run. It shows the steps that a timeline has in full, from left to right.
+// The overview strip above a long run. It shows the timeline's fully recorded steps from left to right.
 
 function drawStrip(timeline, width, select) {
   const left = 76;
@@ -31,7 +31,7 @@ function drawStrip(timeline, width, select) {
   const faults = timeline.events.filter(event => event.fault);
   const lost = timeline.messages.filter(({fate}) => fate === 'lost');
   row('faults', 10, [marks('fault', faults.map(event => event.n)), marks('lost', lost.map(message => message.sent))]);
-  row('led to it', 10, marks('causal', timeline.causal.map(event => event.n)));
+  row('causes', 10, marks('causal', timeline.causal.map(event => event.n)));
   for (const n of timeline.badges.keys()) {
     if (n >= first) parts.push(svg('path.contradiction', {d: `M${x(n)} 4V${y}`}));
   }

@@ -14,23 +14,23 @@ import (
 	"ticketing/sim/summary"
 )
 
-// A row is a labeled list. Every format renders summaries and parameters from rows, so that all say the same. A
-// row without a label continues the previous one.
+// A row is a labeled list of items. All output formats render summaries and parameters from the same rows, which keeps
+// them consistent. A row without a label continues the previous row.
 type row struct {
 	Label string   `json:"label"`
 	Items []string `json:"items"`
 }
 
-// SummaryText returns about five indented lines that say what the runs of s tested: the operations, the effects of the
-// four main faults, and what each check found.
+// SummaryText formats s as about five indented lines: the operation counts, the effects of the four main fault groups,
+// and each checker's results.
 func SummaryText(s *summary.Summary) string { return rowsText(briefRows(s)) }
 
-// DetailsText is like [SummaryText], with every count of s and the client of spec.
+// DetailsText is like [SummaryText], but includes every counter in s and the client name from spec.
 func DetailsText(spec sim.Spec, s *summary.Summary) string {
 	return rowsText(detailRows(s, spec.ClientName()))
 }
 
-// ParametersText returns indented lines with the parameters of a run, group by group.
+// ParametersText formats a run's parameters as indented lines, organized by group.
 func ParametersText(params []trace.Parameter) string { return rowsText(parameterRows(params)) }
 
 func briefRows(s *summary.Summary) []row {
@@ -42,7 +42,8 @@ func briefRows(s *summary.Summary) []row {
 		faultsRow(s.Effects),
 	}
 
-	// A history without a grant is linearizable too. That is worth a mention only if no other history was.
+	// A history with no grants is trivially linearizable. List such histories separately only if they are the only ones
+	// that passed.
 	histories := maps.Clone(s.Histories)
 	if histories[summary.Linearizable] > 0 {
 		histories[summary.Linearizable] += histories[summary.Vacuous]
@@ -80,15 +81,15 @@ func faultsRow(e summary.Effects) row {
 	}}
 }
 
-// otherFaults has the groups whose injections a summary shows. Of the first four it shows the effects instead, because
-// a reply that is held back, for example, need not be overtaken by any other.
+// otherFaults lists the fault groups for which a summary shows injection counts. For the four main groups it shows
+// observed effects instead, because an injected fault may have no effect: a delayed reply is not always overtaken.
 var otherFaults = slices.DeleteFunc(slices.Clone(summary.FaultNames), func(name string) bool {
 	return slices.Contains([]string{
 		fault.Reordering.String(), fault.Drops.String(), fault.LeaderChanges.String(), fault.LeaseExpiries.String(),
 	}, name)
 })
 
-// selfTestRows says what the checks made of the runs with a faulty server, if there were any.
+// selfTestRows summarizes how many faulty-server runs each checker caught. It returns nil if there were no such runs.
 func selfTestRows(s *summary.Summary) []row {
 	if s.FaultyServer == 0 {
 		return nil
@@ -101,7 +102,7 @@ func selfTestRows(s *summary.Summary) []row {
 	return []row{{Label: "self-test", Items: withHeading(heading, items)}}
 }
 
-// countItems formats the counts that are not zero, in the order of their names.
+// countItems formats the nonzero counts in the order given by names.
 func countItems(counts summary.Counts, names []string, format func(uint64, string) string) (items []string) {
 	for _, name := range names {
 		if n := counts[name]; n > 0 {
@@ -114,14 +115,14 @@ func countItems(counts summary.Counts, names []string, format func(uint64, strin
 	return items
 }
 
-// historyPhrases explains the names in summary.HistoryNames that do not speak for themselves.
+// historyPhrases provides display text for the entries of summary.HistoryNames that are not self-explanatory.
 var historyPhrases = map[string]string{
 	summary.Vacuous:  "without a grant to check",
 	"violation":      "not linearizable",
 	"internal-error": "with an internal error",
 }
 
-// historyRows gives the verdicts on the histories, except for those that belong to the self-test.
+// historyRows summarizes the linearizability verdicts, excluding histories from faulty-server runs.
 func historyRows(counts summary.Counts) []row {
 	if len(counts) == 0 {
 		return []row{{Label: "Porcupine", Items: []string{string(summary.NotChecked)}}}
@@ -159,7 +160,7 @@ func parameterRows(params []trace.Parameter) (rows []row) {
 	return rows
 }
 
-// rowsText renders rows in two columns, and breaks long lines between items.
+// rowsText renders rows in two columns, wrapping long lines only between items.
 func rowsText(rows []row) (text string) {
 	for _, r := range rows {
 		items := strings.ReplaceAll(strings.Join(r.Items, ",\n"), " ", trace.NoBreak)

@@ -17,8 +17,8 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// Describe returns several lines about a failure: the verdict, the violated property, the evidence, and the step and
-// virtual time at which it was detected.
+// Describe returns a multi-line description of a failure: the verdict, the violated property, the evidence, and the
+// step and simulated time at which it was detected.
 func Describe(r *sim.Result) string {
 	text := fmt.Sprintf("%v of %s", r.Verdict, r.Property)
 	if p, ok := property.Find(r.Property); ok {
@@ -31,7 +31,7 @@ func Describe(r *sim.Result) string {
 	return fmt.Sprintf("%s    in step %d, at %s s\n", text, r.Step, trace.Seconds(r.At))
 }
 
-// logText returns the lines of [sim.Result.Log] with their steps, for a description that comes without a timeline.
+// logText formats the lines of [sim.Result.Log] with their step numbers. It is used when there is no timeline to show.
 func logText(r *sim.Result) (text string) {
 	if r.Log == nil {
 		return ""
@@ -42,8 +42,8 @@ func logText(r *sim.Result) (text string) {
 	return text
 }
 
-// TooLong explains why a replay file is Seeded.
-const TooLong = "the run is too long to record, so the file names it by its seed, which is valid for this code only"
+// TooLong is the message shown when a replay file stores only a seed instead of the run's random draws.
+const TooLong = "the run is too long to record, so the file stores only its seed, which is tied to this code version"
 
 // Comment is a [sweep.CommentFunc]. It returns the timeline of f, followed by the description of its result.
 func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
@@ -59,8 +59,8 @@ func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
 // textFindingsMax keeps the output of WriteFindings on one screen.
 const textFindingsMax = 6
 
-// WriteFindings writes the first six findings as text, with a command for each that fails. The first is described in
-// full if it fails. Write errors are ignored.
+// WriteFindings writes up to six findings as text, with a reproduction command for each failing one. If the first
+// finding fails, it is described in full. Write errors are ignored.
 func WriteFindings(w io.Writer, findings []sweep.Finding) {
 	separator := "\n"
 	for i, f := range findings {
@@ -70,7 +70,7 @@ func WriteFindings(w io.Writer, findings []sweep.Finding) {
 		command := findingCommand(&f, true)
 		switch {
 		case i == textFindingsMax:
-			fmt.Fprintf(w, "%s: --json prints all\n", Plural(len(findings)-i, "more finding"))
+			fmt.Fprintf(w, "%s: use --json to see them all\n", Plural(len(findings)-i, "more finding"))
 			return
 		case i == 0 && f.Fails():
 			fmt.Fprintf(w, "%s:\n%s%s\n", headline(&f), details(&f), cmp.Or(command, noCommand))
@@ -93,12 +93,12 @@ func headline(f *sweep.Finding) string {
 	case f.Runs > 1:
 		return fmt.Sprintf("%s runs fail like seed %d%s", FormatNumber(f.Runs), f.Example.Seed, code)
 	case f.Fails(), f.Replay == sweep.Unreadable:
-		return "the file of an earlier finding: " + string(f.Replay) + code
+		return "replay of an earlier finding: " + string(f.Replay) + code
 	}
 	return string(f.Replay) + onBuild(f)
 }
 
-// onBuild returns the words that tell f from the findings of other builds, or "" if there is only one.
+// onBuild returns a suffix that identifies f's build, or "" if all findings come from the same build.
 func onBuild(f *sweep.Finding) string {
 	if f.Build == 0 {
 		return ""
@@ -119,7 +119,7 @@ func details(f *sweep.Finding) string {
 	}
 	runs := "    runs by scenario: " + runsByScenario(f)
 	if f.FaultyServer {
-		runs += "; each also has a faulty server, and --shrink shows whether the failure needs that"
+		runs += "; all of these runs had a faulty server, so use --shrink to see whether the failure depends on it"
 	}
 	text += trace.Wrap(runs, 8)
 	if f.Note != "" {
@@ -128,7 +128,7 @@ func details(f *sweep.Finding) string {
 	return text
 }
 
-// fileText says what the replay file of f has done, or returns "" if seeds have hit f.
+// fileText describes the result of replaying f's file. If the sweep's own seeds hit f, it returns only f.Note.
 func fileText(f *sweep.Finding) string {
 	if f.Runs > 0 {
 		return f.Note
@@ -136,7 +136,7 @@ func fileText(f *sweep.Finding) string {
 	return strings.TrimSuffix(fmt.Sprintf("%s %s; %s", f.ReplayFile, f.Replay, f.Note), "; ")
 }
 
-// runsByScenario lists the failing runs of a finding in descending order, such as "swarm 9, calm 3".
+// runsByScenario lists a finding's failure counts by scenario, highest first, as in "swarm 9, calm 3".
 func runsByScenario(f *sweep.Finding) string {
 	items := slices.SortedFunc(maps.Keys(f.Scenarios), func(a, b string) int {
 		return cmp.Or(cmp.Compare(f.Scenarios[b], f.Scenarios[a]), cmp.Compare(a, b))

@@ -1,4 +1,4 @@
-// The data model of the run page: it reads a timeline, and derives the lanes, bands and rows of the diagram.
+// The run page's data model. It parses a timeline and derives the diagram's lanes, bands and rows.
 
 // readTimeline parses the JSON lines of a run. Package timeline documents the format.
 function readTimeline(id, text) {
@@ -22,7 +22,7 @@ function readTimeline(id, text) {
   }
 
   timeline.clients = new Set(timeline.events.map(event => event.client).filter(Boolean));
-  // Before these events, a long run has only those that its verdict rests on.
+  // The events of the fully recorded steps. Before these steps, a long run keeps only events relevant to the failure.
   timeline.complete = timeline.events.filter(event => event.step >= (timeline.run.excerpt?.first_step ?? 0));
   timeline.causal = timeline.events.filter(event => event.causal);
   timeline.badges = new Map(); // event number -> numbers of the evidence that cites it
@@ -33,13 +33,13 @@ function readTimeline(id, text) {
   return timeline;
 }
 
-// locksOf returns the locks that events name. Those that led to the failure come first, since there may be hundreds.
+// locksOf returns the locks that appear in events. There may be hundreds, so locks involved in the failure come first.
 function locksOf({run, events, causal}) {
   const names = new Set([...causal, ...events].map(event => event.lock));
   return [...names].map(name => run.locks.find(lock => lock.name === name)).filter(Boolean);
 }
 
-// spanOf says which steps and times a list of events covers.
+// spanOf describes the range of steps and times covered by a list of events.
 function spanOf(events) {
   const [first, last] = [events[0], events.at(-1)];
   return `steps ${first.step} to ${last.step}, ${seconds(first.at_ns)} to ${seconds(last.at_ns)}`;
@@ -61,8 +61,8 @@ function laneOf(kind, name, client) {
 const callerLane = event => laneOf('caller', event.caller, event.client);
 const nodeKinds = /^(request|malformed|reply-(written|forged)|acquire-(queued|denied)|lock|grant-not|leader|node)/;
 
-// placeOf returns the lane of an event and, if the event has an arrow, the two lanes that the arrow connects.
-function placeOf(event) {
+// positionOf returns an event's lane and, if the event has an arrow, the two lanes that the arrow connects.
+function positionOf(event) {
   const client = event.client && laneOf('client', event.client);
   const node = event.node && laneOf('node', event.node);
   const caller = event.caller && callerLane(event);
@@ -81,8 +81,8 @@ function laneOrder({kind, name, client}) {
   return {client: name * 1000 + 999, node: 1e6 + +name, lock: 2e6 + name.charCodeAt(0)}[kind];
 }
 
-// bandsOf returns the intervals of a run: callers that wait, hold or release, connections, leaderships, and the
-// server's grants. The bounds of a band are event numbers; its end is Infinity if it outlasts the run.
+// bandsOf returns the intervals to draw as bands: a caller waiting for, holding or releasing a lock, a connection, a
+// leader's term, or a server-side grant. Bounds are event numbers; the end is Infinity if the band outlasts the run.
 function bandsOf(timeline) {
   const all = [];
   const open = new Map();
@@ -133,15 +133,15 @@ function bandsOf(timeline) {
     }
   }
 
-  const busy = new Map(); // client, incarnation and slot -> the close of the last connection there
+  const busy = new Map(); // (client, incarnation, slot) -> event that closed the slot's last connection
   for (const c of timeline.connections) {
     const lane = laneOf('client', c.client);
     const ended = c.ended || Infinity;
     const closed = c.closed || ended;
-    const place = slot => [c.client, c.incarnation, slot].join();
+    const slotKey = slot => [c.client, c.incarnation, slot].join();
     let slot = 0;
-    while (busy.get(place(slot)) > c.dialled) slot++;
-    busy.set(place(slot), closed);
+    while (busy.get(slotKey(slot)) > c.dialled) slot++;
+    busy.set(slotKey(slot), closed);
     if (c.dialled) all.push({kind: 'dials', lane, slot, from: c.dialled, to: c.opened || closed, name: c.number});
     if (c.opened || !c.dialled) all.push({kind: 'open', lane, slot, from: c.opened ?? 0, to: closed});
     if (closed < ended) all.push({kind: 'dials', lane, slot, from: closed, to: ended});
@@ -151,7 +151,7 @@ function bandsOf(timeline) {
 
 // placeSideBySide assigns a slot to each band, so that overlapping bands of one lane are drawn side by side.
 function placeSideBySide(bands) {
-  const last = new Map(); // lane and slot -> end of the last band there
+  const last = new Map(); // (lane, slot) -> end of the slot's last band
   for (const band of bands) {
     band.slot ??= 0;
     if (!['holds', 'releases', 'held'].includes(band.kind)) continue;
@@ -164,8 +164,8 @@ function placeSideBySide(bands) {
   return bands;
 }
 
-// rowsOf returns the rows of a view: visible events, folds that stand for hidden events, pauses of 10 ms or more, and
-// the start of the steps that a long run has in full.
+// rowsOf returns the rows to display: visible events, collapsed groups of hidden events, pauses of 10 ms or more, and,
+// in a long run, a marker where the fully recorded steps begin.
 function rowsOf(timeline, shows) {
   const rows = [];
   let hidden = [];

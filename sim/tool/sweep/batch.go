@@ -9,9 +9,9 @@ import (
 	"ticketing/sim/tool/internal/worker"
 )
 
-// A batch is consecutive seeds of one Spec. A worker process can run it on its own, and send back only its Sum.
+// A batch is a range of seeds to run with one Spec. A worker process can run a whole batch and send back just the Sum.
 type batch struct {
-	sim.Spec     // in canonical form, which also means that it is valid
+	sim.Spec     // validated and in canonical form
 	Seeds        Range
 	UntilFailure bool // stop after the first seed that fails
 	StartsSweep  bool // Seeds.From is the first seed of the sweep
@@ -27,8 +27,10 @@ func (b batch) Run(primary, verifier *worker.Runner) any {
 	return b.runOn(&Session{runner: primary}, &Session{runner: verifier})
 }
 
-// runOn runs the seeds of b on primary, and returns their sum. It runs two kinds of seeds again on verifier: each one
-// with a violation, to see whether it fails without the runs before it, and some that pass, to check determinism.
+// runOn runs b's seeds on primary and returns their sum. It uses verifier to rerun:
+//
+//   - every seed with a violation, to check that the failure does not depend on earlier runs;
+//   - a sample of the passing seeds, to check determinism.
 func (b batch) runOn(primary, verifier *Session) (sum Sum) {
 	for seed := b.Seeds.From; seed < b.Seeds.To; seed++ {
 		res, err := primary.Run(seed, sim.Config{Spec: b.Spec})
@@ -50,26 +52,26 @@ func (b batch) runOn(primary, verifier *Session) (sum Sum) {
 	return sum
 }
 
-// determinismEvery is the number of seeds for each one whose determinism a sweep checks.
+// determinismEvery is the sampling interval of the determinism check, in seeds.
 const determinismEvery = 128
 
-// checksDeterminism reports whether a seed of b that has passed runs a second time, to see if it does the same.
+// checksDeterminism reports whether a passing seed should be rerun to check that it is deterministic.
 func (b batch) checksDeterminism(seed uint64) bool {
-	// A driver is a program of its own, which can read something that is not simulated, such as a file. Most sweeps of
-	// a driver are shorter than determinismEvery, so its first seed is always checked.
+	// Always check a driver's first seed. A driver is a separate program that can read unsimulated input, such as a
+	// file, and most driver sweeps run fewer than determinismEvery seeds.
 	if b.Driver != "" && b.StartsSweep && seed == b.Seeds.From {
 		return true
 	}
-	// Take the last seed of each group, so that a very short sweep does not pay for warming up a second runner.
+	// Pick the last seed of each interval, so that very short sweeps avoid the cost of warming up a second runner.
 	return seed%determinismEvery == determinismEvery-1
 }
 
-// A batchRunner runs batches, one at a time, and examines their findings.
+// A batchRunner runs batches one at a time and rechecks their findings.
 type batchRunner struct {
 	primary  *Session
-	verifier *Session // repeats seeds, for the determinism check and for violations
+	verifier *Session // reruns seeds to check determinism and confirm violations
 
-	examined map[string]examination // by the ID of the finding
+	examined map[string]examination // keyed by finding ID
 }
 
 func newBatchRunner(a *adapter.Adapter) *batchRunner {
@@ -81,8 +83,8 @@ func (w *batchRunner) close() {
 	w.verifier.Close()
 }
 
-// run runs a batch and examines its findings. If a seed crashes the worker process, the batch ends with that seed, and
-// crashed is true. The sum is valid even with an error, which wraps ErrWorker or ErrDriver.
+// run runs a batch and rechecks its findings. If a seed crashes the worker process, the batch stops after that seed and
+// crashed is true. Any error wraps ErrWorker or ErrDriver; the sum is valid regardless.
 func (w *batchRunner) run(b batch) (sum Sum, crashed bool, err error) {
 	switch {
 	case b.Driver != "":
@@ -96,8 +98,8 @@ func (w *batchRunner) run(b batch) (sum Sum, crashed bool, err error) {
 	return sum, crashed, err
 }
 
-// runDriver runs a batch of a driver. A driver that cannot be tested is an error and not a finding. A hang of the
-// driver ends no worker process, but it takes as long to detect, so it sets crashed too.
+// runDriver runs a batch against a driver. An untestable driver is reported as an error rather than a finding. A driver
+// hang sets crashed even though no worker process dies, because it takes just as long to detect.
 func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
 	sum = b.runOn(w.primary, w.verifier)
 	for i := range sum.Findings {
@@ -110,8 +112,8 @@ func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
 	return sum, crashed, nil
 }
 
-// runInWorker has the worker process run a batch. If the process crashes, runInWorker looks for the seed that is to
-// blame, and returns the sum up to and including that seed.
+// runInWorker runs a batch in the worker process. If the process crashes, runInWorker finds the offending seed and
+// returns the sum up to and including that seed.
 func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 	whole, crash, err := w.primary.runner.RunBatch(b)
 	if err != nil {
@@ -122,23 +124,22 @@ func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 	}
 
 	if b.Seeds.len() == 1 {
-		// From this process, the seed goes through Session.Run, which turns the crash into a result that says where.
+		// Rerun the seed through Session.Run, which locates the crash and converts it to a result.
 		sum = b.runOn(w.primary, w.verifier)
 	} else {
-		// The partial sum is lost with the process. Running the seeds one by one restores it and finds the culprit.
+		// The partial sum was lost in the crash. Run the seeds one by one to rebuild it and find the culprit.
 		sum, err = w.runOneByOne(b)
 	}
 
-	// Any failure counts as the cause, because a seed that fails a check before it crashes is reported under the check.
-	// If all seeds pass this time, no finding would tell of the crash, so it becomes an error.
+	// If every seed passed this time, return an error so that the crash does not go unreported. Any failure is enough
+	// to explain the crash, because a seed that fails a check and then crashes is reported as a check failure.
 	if err == nil && sum.Failed() == 0 {
-		return Sum{}, false, fmt.Errorf("%w in seeds %v, but not when they ran again: %s", ErrWorker, b.Seeds, crash)
+		return Sum{}, false, fmt.Errorf("%w on seeds %v, but not when they were rerun: %s", ErrWorker, b.Seeds, crash)
 	}
 	return sum, true, err
 }
 
-// runOneByOne has the worker process run each seed of b as a batch of its own, up to and including the first that
-// crashes.
+// runOneByOne sends each of b's seeds to the worker process as a separate batch, stopping after the first crash.
 func (w *batchRunner) runOneByOne(b batch) (sum Sum, err error) {
 	for seed := b.Seeds.From; seed < b.Seeds.To; seed++ {
 		one, crashed, err := w.runInWorker(batch{Spec: b.Spec, Seeds: Range{From: seed, To: seed + 1}})
@@ -150,22 +151,23 @@ func (w *batchRunner) runOneByOne(b batch) (sum Sum, err error) {
 	return sum, nil
 }
 
-// examineFindings corrects each finding of sum by what its example shows in a new session.
+// examineFindings reruns each finding's example in a new session and updates the finding to match.
 //
-// A report prints a command for each finding, which runs the seed of the example in a new process. That command must
-// show the failure. New clients are not enough to ensure that, because a client can keep state in a package variable.
+// Reports include a command that reruns the example's seed in a new process, and that command must reproduce the
+// failure. Rerunning with new clients would not guarantee this, because a client can keep state in package variables.
 func (w *batchRunner) examineFindings(sum *Sum) {
 	findings := sum.Findings
 	sum.Findings = nil
 	for _, f := range findings {
 		fresh := w.examine(&f)
 		if fresh.ID() != f.ID {
-			// By itself the seed fails in another way, or is not Reproducible. The example is the only run that the
-			// finding keeps, so it stands for all of them, and they all take its new verdict and ID.
+			// In isolation, the seed fails differently or is not Reproducible. A finding stores only its example run,
+			// so apply the example's new verdict and ID to all of the finding's runs.
 			sum.moveRuns(f.Example.Verdict, fresh.Verdict, f.Runs)
 			f.setExample(&fresh)
 		} else if fresh.Seed == f.Example.Seed {
-			// The examination may have found nondeterminism. One that was remembered from another seed does not apply.
+			// Record any nondeterminism the rerun found. The seeds must match because examine can return a cached
+			// result for a different seed.
 			f.Example.Evidence = fresh.Evidence
 			f.addViolations(fresh.Violations)
 		}
@@ -173,18 +175,18 @@ func (w *batchRunner) examineFindings(sum *Sum) {
 	}
 }
 
-// An examination is a finding, and what the seed of its example has shown in a new session.
+// An examination pairs a finding with the result of rerunning its example in a new session.
 type examination struct {
 	Finding
 	fresh sim.Result
 }
 
-// examinedMax bounds the examinations that a batchRunner remembers.
+// examinedMax is the maximum number of examinations a batchRunner caches.
 const examinedMax = 1024
 
-// examine runs the example of f in a new session, and thus in a new worker process if there is one, and returns what it
-// shows there. If an example with the same ID that is at least as good has been examined, the sweep will keep that one,
-// so examine saves the effort and returns the earlier result.
+// examine reruns f's example in a new session (and a new worker process, if the client uses one) and returns the
+// result. If an equally good or better example with the same ID was already examined, examine returns the cached result
+// instead, because the sweep will discard f's example anyway.
 func (w *batchRunner) examine(f *Finding) sim.Result {
 	if e, ok := w.examined[f.ID]; ok && !f.betterExample(&e.Finding) {
 		return e.fresh

@@ -14,26 +14,27 @@ import (
 	"ticketing/sim/summary"
 )
 
-// A Chunk is the result of consecutive seeds of one Spec on one build. The type also serves for a sum of such chunks,
-// as [Run] returns it and a [Total] holds it. The seeds of such a sum need not be consecutive.
+// A Chunk holds the results for a range of consecutive seeds, run with one Spec on one build. [Run] and [Total] also
+// use the type for a sum of chunks, whose seeds need not be consecutive.
 type Chunk struct {
 	Build sim.Hash `json:"build"` // see [Session.Build]
 	sim.Spec
 	First uint64 `json:"first"` // lowest seed
 	Sum
 
-	// Repeats is the number of runs in the Sum that repeat a seed. It is 0 unless this is a [Total] of sweeps that
-	// overlap in part, or that disagree about a seed.
+	// Repeats is the number of runs in Sum that duplicate another run's seed. It is nonzero only in a [Total] whose
+	// sweeps partially overlap or disagree about a seed's result.
 	Repeats uint64 `json:"repeats,omitempty"`
 
-	// OneOfBuilds says that this is a [Total] of merged directories, and that others have another build of its client.
+	// OneOfBuilds is set in a [Total] if the merged directories contain results from more than one build of the client.
 	OneOfBuilds bool `json:"-"`
 
-	// If [ReadResults] made this chunk, these are the sums of each directory and of all builds; see TooFrequent.
+	// otherSums holds the sum for each directory and the sum across all builds. [ReadResults] sets it for use by
+	// TooFrequent.
 	otherSums []Sum
 }
 
-// Label returns the label of the Spec, followed by the build if there are others.
+// Label returns the Spec's label, followed by the build if the results span several builds.
 func (c *Chunk) Label() string {
 	if c.OneOfBuilds {
 		return fmt.Sprintf("%s on build %v", c.Spec.Label(), c.Build)
@@ -53,7 +54,7 @@ type Sum struct {
 	Probes     map[string]uint64      `json:"probes,omitzero"`   // hits by coverage probe
 	Findings   []Finding              `json:"findings,omitzero"` // sorted by ID
 
-	// Violations has all violations by their ID, whether or not they are known or the first of their run.
+	// Violations counts every violation by ID, including known violations and those that follow a run's first failure.
 	Violations map[string]Occurrences `json:"violations,omitempty"`
 }
 
@@ -79,8 +80,8 @@ func (s *Sum) addResult(r *sim.Result) {
 	s.Steps += r.Steps
 	s.Operations += r.Ops
 	s.Summary.Add(&r.Summary)
-	// Mixing in the seed changes the sum even if two seeds merely swap their traces. Mix maps 0 to 0, so the seed
-	// is first offset by the increment of SplitMix64.
+	// Mix in the seed so that the hash changes even if two seeds merely swap traces. Because Mix maps 0 to 0, first
+	// offset the seed by the SplitMix64 increment.
 	s.Hash += sim.Hash(choice.Mix(choice.Mix(r.Seed+0x9e3779b97f4a7c15) ^ uint64(r.Hash)))
 
 	for _, id := range r.Violations {
@@ -96,8 +97,8 @@ func (s *Sum) addResult(r *sim.Result) {
 	s.Verdicts = summary.AddCounts(s.Verdicts, map[sim.Verdict]uint64{verdict: 1})
 }
 
-// hasFailuresOf reports whether s has every finding and every violation of other, in any number of runs. If s also
-// has all seeds of other, then other tells nothing new, and a Total can leave it out.
+// hasFailuresOf reports whether every finding and violation in other also appears in s, ignoring run counts. If s
+// covers other's seeds as well, other is redundant and a Total can omit it.
 func (s *Sum) hasFailuresOf(other *Sum) bool {
 	for _, f := range other.Findings {
 		if !slices.ContainsFunc(s.Findings, func(g Finding) bool { return g.ID == f.ID }) {
@@ -112,8 +113,8 @@ func (s *Sum) hasFailuresOf(other *Sum) bool {
 	return true
 }
 
-// moveRuns changes the verdict under which some runs of s are counted. It leaves no verdict with a count of 0, so s
-// equals the sum that would have had the new verdict from the start.
+// moveRuns reclassifies the given number of runs from one verdict to another. It deletes zero counts, so the result is
+// the same as if the runs had been added with the new verdict.
 func (s *Sum) moveRuns(from, to sim.Verdict, runs uint64) {
 	s.Verdicts[from] -= runs
 	s.Verdicts[to] += runs
@@ -125,15 +126,15 @@ func (s *Sum) Failed() uint64 { return s.Seeds - s.Verdicts[sim.Pass] }
 
 // A Shortfall is a reason why a sweep does not pass even if all its runs do.
 type Shortfall struct {
-	Verdict sim.Verdict // Unknown if evidence is missing, or InternalError if a test of the simulator itself failed
+	Verdict sim.Verdict // Unknown if evidence is missing; InternalError if the simulator failed a self-test
 	Reason  string      // one line
 }
 
-// Shortfalls returns what c should have tested but did not. A sweep passes only if it has no shortfalls, no failed runs
-// and no [Chunk.NewViolations]. Each of the named checks needs evidence, in addition to those that c.Checks names.
+// Shortfalls reports what c should have tested but did not. Every check in c.Checks and in named is expected to have
+// been exercised. A sweep passes only if it has no shortfalls, no failed runs and no [Chunk.NewViolations].
 //
-// It returns nothing if a run failed, because the failure may be why something went untested. A known violation grants
-// no such exemption.
+// Shortfalls returns nil if any run failed, because the failure may explain the missing coverage. Known violations do
+// not count as failures for this purpose.
 func (c *Chunk) Shortfalls(named ...spec.Checks) (all []Shortfall) {
 	switch {
 	case c.Seeds == 0:
@@ -150,16 +151,17 @@ func (c *Chunk) Shortfalls(named ...spec.Checks) (all []Shortfall) {
 		all = append(all, Shortfall{sim.InternalError, err.Error()})
 	}
 	if names := c.unevaluated(named); names != nil {
-		reason := fmt.Sprintf("%s: no seed had anything to check for %s", c.Label(), strings.Join(names, ", "))
+		reason := fmt.Sprintf("%s: no seed exercised the checks for %s", c.Label(), strings.Join(names, ", "))
 		all = append(all, Shortfall{sim.Unknown, reason})
 	}
 	return all
 }
 
-// shortSweepSeeds is the length below which a sweep with the default checks may lack evidence by chance.
+// shortSweepSeeds is the minimum length at which a sweep is required to exercise the default checks. Shorter sweeps
+// can miss some by chance.
 const shortSweepSeeds = 100
 
-// unevaluated returns the names of the checks for which c needs evidence and has none.
+// unevaluated returns the names of required checks that no run in c exercised.
 func (c *Chunk) unevaluated(named []spec.Checks) (names []string) {
 	evaluated := c.Summary.Evaluated()
 	if c.Checks != 0 || c.Seeds-c.Repeats >= shortSweepSeeds {
@@ -172,8 +174,8 @@ func (c *Chunk) unevaluated(named []spec.Checks) (names []string) {
 	return slices.Compact(names)
 }
 
-// NotInjected returns the faults and groups that c.Faults turns on but no run injected. Other settings may have ruled
-// them out, or the sweep may have been too short. It returns nothing if a run crashed or hung, because that run's
+// NotInjected returns the faults and fault groups that c.Faults enables but no run injected, for example because other
+// settings ruled them out or the sweep was too short. It returns nil if a run crashed or hung, because that run's
 // counts are lost.
 func (c *Chunk) NotInjected() (names []string) {
 	if c.Summary.Runs() < c.Seeds {
@@ -194,10 +196,10 @@ func (c *Chunk) NotInjected() (names []string) {
 	return names
 }
 
-// NotCovered returns the sorted names of the coverage probes that had no hit, although the scenario is expected to
-// reach them within c.Seeds seeds. Such a probe means that the scenario no longer tests what it should.
+// NotCovered returns the sorted names of coverage probes that the scenario should hit within c.Seeds seeds but never
+// did. A missed probe means that the scenario no longer tests what it was designed to test.
 //
-// It returns nothing if a run failed, because that may be why a probe was missed.
+// NotCovered returns nil if any run failed, because the failure may explain the missed probes.
 func (c *Chunk) NotCovered() (names []string) {
 	if c.Failed() > 0 {
 		return nil
@@ -214,10 +216,11 @@ func (c *Chunk) NotCovered() (names []string) {
 	return names
 }
 
-// checkRejections is a self-test of Porcupine, the linearizability checker, and of its model of a lock. Some scenarios
-// make the server break the protocol, for example by losing a committed grant. The history, which is the calls and
-// returns that the callers saw, should then be rejected. Not every such fault shows in the history, so no single run
-// can fail for that. Instead, checkRejections returns an error if too few of these histories were rejected.
+// checkRejections returns an error if Porcupine, the linearizability checker, rejected too few histories from
+// faulty-server runs. It serves as a self-test of Porcupine and the lock model.
+//
+// In a faulty-server run, the server deliberately breaks the protocol, for example by losing a committed grant. Not
+// every such fault is visible to callers, so the check applies to the sweep as a whole rather than to each run.
 func (c *Chunk) checkRejections() error {
 	s := &c.Summary
 	floor := coverage.RejectionsFloor(c.Spec, s.FaultyServer)
@@ -225,6 +228,6 @@ func (c *Chunk) checkRejections() error {
 		return nil
 	}
 	return fmt.Errorf("self-test: Porcupine rejected %d of the %d histories of %s with a faulty server, "+
-		"and must reject at least %d; the lock model or package checker may accept too much",
+		"but should reject at least %d; the lock model or package checker may be too permissive",
 		s.Rejected, s.FaultyServer, c.Label(), floor)
 }

@@ -10,25 +10,25 @@ import (
 	"ticketing/sim/tool/internal/worker"
 )
 
-// symptomNotReproducible marks a failure that a sweep has seen, but that its seed does not show by itself.
+// symptomNotReproducible marks a failure that occurred during a sweep but does not recur when its seed runs alone.
 const symptomNotReproducible = "only-within-the-sweep"
 
-// Reproducible reports whether running the seed of r by itself shows its failure. It does not if the failure depends on
-// the runs before it, or on chance.
+// Reproducible reports whether running r's seed in isolation reproduces its failure. It is false for failures that
+// depend on earlier runs or on chance.
 func Reproducible(r *sim.Result) bool { return r.Symptom != symptomNotReproducible }
 
-// CheckDeterminism runs the seed of first again, and returns first if the result is the same. Otherwise it returns what
-// [Session.Reconcile] makes of the difference, which is usually a violation of client-determinism, or an internal error
-// if the simulator is what deviates. If first has failed, it goes to Reconcile at once.
+// CheckDeterminism reruns the seed that produced first and returns first if the results match. If they differ, or if
+// first is a failure, it returns the result of [Session.Reconcile]. A mismatch is usually reported as a
+// client-determinism violation, or as an internal error if the simulator is at fault.
 //
-// Call it on a different Session from the one that produced first. Only a new Session can confirm a failure, because an
-// earlier seed in the same process may have caused that.
+// s should not be the Session that produced first. Confirming a failure requires a new Session, because an earlier seed
+// in the same process may have caused the failure.
 func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
 	var second sim.Result
 	if !first.Fails() {
-		// The second run continues on a copy of the cluster now and then, so that it also tests the copying.
+		// Periodically switch the second run to a clone of the cluster, to test cloning as well.
 		again := sim.Config{Spec: first.Spec, FailFast: first.FailFast, CloneEvery: first.CloneInterval()}
-		second, _ = s.Run(first.Seed, again) // There is no error, because the Spec has run before.
+		second, _ = s.Run(first.Seed, again) // Cannot fail: the Spec was already validated.
 		if first.SameRun(&second) {
 			return first
 		}
@@ -36,38 +36,43 @@ func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
 	return s.Reconcile(first, second)
 }
 
-// Reconcile decides what a seed shows if its first run has failed, or if its second run has differed from the first.
-// second matters only if first has passed.
+// Reconcile determines the final result for a seed whose first run failed or whose two runs differed. It ignores second
+// if first is a failure.
 //
-// It runs the seed with [sim.Config.Repeat], which repeats it in ways that must not change it, and returns first if
-// that confirms its failure. Otherwise it returns the failure that the repetitions show or, if they all pass, one that
-// is not [Reproducible]. It returns first at once if that is a driver that cannot be tested, or a crash or hang of any
-// other client.
+// Reconcile reruns the seed with [sim.Config.Repeat], which repeats the run under variations that should not affect it,
+// and returns:
+//
+//   - first, if the rerun confirms its failure;
+//   - the rerun's result, if it has any other failure;
+//   - a failure that is not [Reproducible], if the rerun passes.
+//
+// It skips the rerun and returns first if the client is an untestable driver, or if a client other than a driver
+// crashed or hung.
 func (s *Session) Reconcile(first, second sim.Result) sim.Result {
 	if Untestable(&first) != nil {
 		return first
 	}
-	// Repeating a crash or a hang can take seconds, and most need no confirmation. The crash of a worker process has
-	// already recurred in a new one, and WebAssembly starts every run afresh. A driver is the exception, because it can
-	// depend on something that is not simulated.
+	// Rerunning a crash or hang can take seconds and is usually unnecessary: a worker process crash was already
+	// reproduced in a new process, and WebAssembly clients start every run from a clean state. Only drivers need
+	// confirmation, because they can depend on unsimulated input.
 	if first.Crashed() && first.Driver == "" {
 		return first
 	}
 
-	repeated, _ := s.Run(first.Seed, sim.Config{Spec: first.Spec, Repeat: true}) // The Spec has run before.
+	repeated, _ := s.Run(first.Seed, sim.Config{Spec: first.Spec, Repeat: true}) // The Spec is valid.
 	switch {
 	case first.Fails() && repeated.ID() == first.ID():
-		// The failure is confirmed. If the repetitions have also differed from each other, their evidence mentions it.
+		// The failure is confirmed. Use the rerun's evidence, which also notes any differences between repetitions.
 		first.Evidence = repeated.Evidence
 		if slices.Contains(repeated.Violations, adapter.PropertyDeterminism) {
 			first.Violations = append(slices.Clip(first.Violations), adapter.PropertyDeterminism)
 		}
 		return first
 	case repeated.Fails():
-		// This is the failure that the seed shows by itself, or the cause of the difference.
+		// The rerun found either the seed's real failure or the cause of the mismatch.
 		return repeated
 	case !Reproducible(&first):
-		// The result already says that the seed passes by itself, and its evidence names the original failure.
+		// The result is already marked as not reproducible. Keep its evidence, which describes the original failure.
 		return first
 	case first.Fails():
 		return unrepeatable(first, repeated)
@@ -75,34 +80,34 @@ func (s *Session) Reconcile(first, second sim.Result) sim.Result {
 	return unrepeatable(first, second)
 }
 
-// rerunWithNewClients runs the seed of a violation again with new clients, and returns the failure of that run. If it
-// passes, the result is a failure that is not [Reproducible].
+// rerunWithNewClients reruns a violation's seed with new clients and returns the resulting failure. If the rerun
+// passes, it returns a failure that is not [Reproducible].
 //
-// A sweep reuses its clients, so one may fail only because an earlier run has left something behind. Such failures
-// tend to be many, and to have the same ID as the few that a seed shows by itself. So each run has to be sorted out
-// before the runs are grouped by ID.
+// Sweeps reuse clients, so a run can fail solely because of state left over from an earlier run. These failures tend to
+// share an ID with the reproducible ones and far outnumber them, so each run must be classified before runs are grouped
+// by ID.
 func (s *Session) rerunWithNewClients(violation sim.Result) sim.Result {
-	if s.runner.Adapter.Sandboxed { // It starts every run afresh.
+	if s.runner.Adapter.Sandboxed { // Sandboxed clients start every run from a clean state.
 		return violation
 	}
-	if violation.Crashed() { // The crash has already recurred in a new worker process.
+	if violation.Crashed() { // The crash was already reproduced in a new worker process.
 		return violation
 	}
-	again, _ := s.Run(violation.Seed, sim.Config{Spec: violation.Spec, NewClients: true}) // The Spec has run before.
+	again, _ := s.Run(violation.Seed, sim.Config{Spec: violation.Spec, NewClients: true}) // The Spec is valid.
 	if again.Fails() {
 		return again
 	}
 	return unrepeatable(violation, again)
 }
 
-// unrepeatable returns the failure for two runs of a seed that differ for no reason that repeating the seed has shown.
-// The failure is not [Reproducible]. It blames the client if either run is a violation or the client is a driver, and
-// otherwise the simulator.
+// unrepeatable returns the failure to report when two runs of a seed differ and rerunning the seed does not reveal why.
+// The failure is not [Reproducible]. It is attributed to the client if either run is a violation or the client is a
+// driver, and to the simulator otherwise.
 func unrepeatable(first, second sim.Result) sim.Result {
-	// A violation that comes and goes points to a reused client that has carried state over from some earlier seed. If
-	// the simulator carried state over, the runs that pass would differ too.
+	// An intermittent violation suggests that a reused client carried state over from an earlier seed. If the simulator
+	// were leaking state, passing runs would differ too.
 	violated := first.Verdict == sim.Violation || second.Verdict == sim.Violation
-	// A driver can read something that is not simulated, such as a file.
+	// A driver can read unsimulated input, such as a file.
 	isDriver := first.Driver != ""
 
 	verdict, id := sim.InternalError, property.Nondeterminism
@@ -110,7 +115,7 @@ func unrepeatable(first, second sim.Result) sim.Result {
 		verdict, id = sim.Violation, adapter.PropertyDeterminism
 	}
 	worker.SetFailure(&first, verdict, id,
-		"the seed does not show this by itself: state leaks from one run into the next, or chance decides",
+		"this failure does not recur when the seed runs alone: it depends on earlier runs or on chance",
 		fmt.Sprintf("first run: %s in step %d, hash %v", first.ID(), first.Step, first.Hash),
 		fmt.Sprintf("second run: %s in step %d, hash %v", second.ID(), second.Step, second.Hash))
 	first.Symptom = symptomNotReproducible

@@ -18,13 +18,13 @@ import (
 const (
 	replayExt = ".replay"
 
-	savedBytesMax = 1 << 20 // a run with a larger file is saved as its seed
-	filesPerIDMax = 16      // if a directory has so many files of one ID and none shows it, no more are saved
+	savedBytesMax = 1 << 20 // larger recordings are saved as just a seed
+	filesPerIDMax = 16      // maximum number of files per failure ID in a directory
 )
 
-// runFile replays the named file in the directory for the sweep p. It returns the outcome as a Finding for the log, and
-// any other failures that it came across. If the file still shows its failure, runFile also registers it in s.files, so
-// that seeds which hit the same failure get no second file.
+// runFile replays the named file for sweep p. It returns the outcome as a Finding to log, along with any other failures
+// it encountered. If the file still reproduces its failure, runFile registers it in s.files to avoid saving a duplicate
+// when a seed hits the same failure.
 func (s *Store) runFile(name string, p *Plan) (f *Finding, others []Recording) {
 	f = &Finding{ID: name, Commit: p.Commit, ReplayFile: name, Replay: Unreadable}
 	f.Example.Verdict = sim.Unknown
@@ -35,31 +35,31 @@ func (s *Store) runFile(name string, p *Plan) (f *Finding, others []Recording) {
 		return f, nil
 	}
 
-	session := NewSession(s.adapter) // No file may depend on what has run before it.
+	session := NewSession(s.adapter) // Use a new session so that earlier files cannot affect this one.
 	defer session.Close()
 	r := session.ReplayAccepting(p.Known, file, false)
 	switch {
 	case r.State == Unreadable:
-		f.Note = path + ": " + r.Why + "; move it to the directory of that client"
+		f.Note = path + ": " + r.Why + "; move it to the directory for that client"
 		f.Example.Spec = file.Spec
 		return f, nil
 	case !r.State.Fails():
-		// A run that passes does not say what has been fixed, so the example describes the failure that was recorded.
+		// Use the recorded failure as the example, since a passing result would not show what was fixed.
 		r.Result = sim.Result{Spec: file.Spec, Verdict: file.Verdict, Property: file.Property, Symptom: file.Symptom}
 	case file.Expects(r.Result):
 		s.files[r.Result.ID()] = name
 	}
 	f.setExample(&r.Result)
-	// The finding keeps the recorded ID even if the file now fails differently. The file of a run that passed has no
-	// ID, and goes by its name.
+	// Keep the recorded ID even if the file now fails differently. A file that records a passing run has no ID, so use
+	// its name instead.
 	f.ID = cmp.Or(file.ID(), name)
 	f.Replay, f.Note = r.State, r.Why
 	f.addViolations(r.Result.Violations)
 	return f, r.Others
 }
 
-// runFiles replays all files in the directory for the sweep p, and returns their outcomes. Each new failure that it
-// comes across becomes a finding with its own file.
+// runFiles replays every file in the directory for sweep p and returns the outcomes. Any new failure it encounters
+// becomes a finding with its own file.
 func (s *Store) runFiles(p *Plan) (findings []*Finding, err error) {
 	var others []Recording
 	names, _ := fs.Glob(os.DirFS(s.dir), "*"+replayExt) // The pattern is valid.
@@ -82,8 +82,9 @@ func (s *Store) runFiles(p *Plan) (findings []*Finding, err error) {
 	return findings, nil
 }
 
-// rerunSecondary runs a seed for each violation that earlier builds showed only after another failure, and returns the
-// runs that still fail. Such a violation has no replay file, so it would be forgotten once the other failure is fixed.
+// rerunSecondary reruns one seed for each secondary violation from earlier builds and returns the runs that still fail.
+// A secondary violation is one that only ever followed another failure in the same run. It has no replay file, so it
+// would otherwise be forgotten once the first failure is fixed.
 func (s *Store) rerunSecondary(p *Plan) (failed []Recording) {
 	seen := map[string]bool{}
 	for _, t := range slices.Backward(s.totals) {
@@ -130,11 +131,12 @@ func (s *Store) saveOther(run Recording, p *Plan) (*Finding, error) {
 	return f, run.File.Save(filepath.Join(s.dir, name))
 }
 
-// ensureFile returns the name of a file in the directory that shows the failure r, and saves one if there is none yet.
-// It returns "" if r is not [Reproducible], or if the directory already has filesPerIDMax files with its ID.
+// ensureFile returns the name of a replay file that reproduces failure r, saving one if necessary. It returns "" if r
+// is not [Reproducible] or the directory already contains filesPerIDMax files with r's ID.
 //
-// A file that has the ID of r and passes is left as it is, because it may be the only test of another bug with that ID.
-// The new file then gets a number. Apart from that, an ID has the same file name in every directory.
+// File names are derived from the ID, so they match across directories. If the name is taken by a file that now passes,
+// the new file gets a numeric suffix, because the old file may be the only regression test for another bug with the
+// same ID.
 func (s *Store) ensureFile(r *sim.Result) (name string, err error) {
 	if name, ok := s.files[r.ID()]; ok {
 		return name, nil
@@ -149,7 +151,7 @@ func (s *Store) ensureFile(r *sim.Result) (name string, err error) {
 	return name, s.saveSeed(filepath.Join(s.dir, name), r)
 }
 
-// newFileName registers and returns an unused name for a file that shows the failure r, or "" if all are taken.
+// newFileName registers and returns an unused file name for failure r. It returns "" if all names are taken.
 func (s *Store) newFileName(r *sim.Result) (name string) {
 	stem := fmt.Sprintf("%s-%08x", r.Property, crc32.ChecksumIEEE([]byte(r.ID())))
 	name = stem + replayExt
@@ -163,16 +165,15 @@ func (s *Store) newFileName(r *sim.Result) (name string) {
 	return name
 }
 
-// saveSeed saves a file that only names the seed of r. That costs no time, and keeps the finding if the sweep is
-// killed.
+// saveSeed saves a seed-only replay file for r. This is cheap and preserves the finding if the sweep is killed.
 func (s *Store) saveSeed(path string, r *sim.Result) error {
 	file := replay.OfSeed(r)
 	file.Build = s.current.Build
 	return file.Save(path)
 }
 
-// isReplaceable reports whether the Store may write the file of a finding: it holds only a seed, or has been deleted.
-// path is empty for a finding that has no file.
+// isReplaceable reports whether the Store may overwrite a finding's file, which is true if the file is seed-only or was
+// deleted. An empty path means that the finding has no file.
 func isReplaceable(path string) bool {
 	if path == "" {
 		return false
@@ -184,15 +185,15 @@ func isReplaceable(path string) bool {
 	return file.Seeded
 }
 
-// saveShrunk records the example of f, shrinks it and saves it in the file of f, if that [isReplaceable].
+// saveShrunk records and shrinks f's example and saves it to f's file, provided the file [isReplaceable].
 //
-// A file with draws is never replaced, so a run that is only half shrunk would stay that way. If ctx ends the shrinking
-// early, the file therefore keeps only the seed, and a later sweep shrinks it.
+// If ctx interrupts shrinking, the file stays seed-only so that a later sweep can try again. Saving a partially shrunk
+// run would make it permanent, because files with draws are never replaced.
 func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 	if !isReplaceable(f.ReplayFile) {
 		return nil
 	}
-	// Save the seed first. It is what remains if any of the following steps gives up.
+	// Save the seed first, as a fallback in case a later step fails.
 	if err := s.saveSeed(f.ReplayFile, &f.Example); err != nil {
 		return err
 	}
@@ -206,11 +207,11 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 	if err != nil {
 		return err
 	}
-	if res.ID() != f.ID { // If the client is not deterministic, this run may not have the failure of the example.
+	if res.ID() != f.ID { // A nondeterministic client may not fail the same way twice.
 		return nil
 	}
 
-	// It is no error if the run cannot be shrunk, as for a crash. The whole recording is then saved, if it fits.
+	// Some runs, such as crashes, cannot be shrunk. Save the full recording instead, if it is small enough.
 	short, end, err := session.Shrink(ctx, file)
 	switch {
 	case err == nil && isSmall(short):

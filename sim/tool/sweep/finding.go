@@ -12,25 +12,26 @@ import (
 	"ticketing/sim/summary"
 )
 
-// A Finding is a failure with its own [sim.Result.ID]. Either seeds of the current build have hit it, or a [Store]
-// has kept its replay file from an earlier build. A run counts under its first failure only.
+// A Finding groups the failures that share a [sim.Result.ID]. It comes either from seeds that failed on the current
+// build or from a replay file that a [Store] saved on an earlier build. Each run is counted only under its first
+// failure.
 type Finding struct {
 	ID           string            `json:"id"`
 	Runs         uint64            `json:"runs"`                    // number of failing runs on the current build
 	Scenarios    map[string]uint64 `json:"scenarios,omitempty"`     // the failing runs by scenario
 	FaultyServer bool              `json:"faulty_server,omitempty"` // the server misbehaved in every failing run
-	Example      sim.Result        `json:"example"`                 // the simplest failing run, or that of ReplayFile
+	Example      sim.Result        `json:"example"`                 // the simplest failing run, or ReplayFile's run
 	Commit       string            `json:"commit,omitempty"`        // the commit at which Example ran, if known
-	ReplayFile   string            `json:"replay_file,omitempty"`   // the path of its file, if there is one
+	ReplayFile   string            `json:"replay_file,omitempty"`   // path to the replay file, if any
 
-	// Build is the build that has the failure, if the results have several. Otherwise it is 0.
+	// Build identifies the failing build if the results span several builds. Otherwise it is 0.
 	Build sim.Hash `json:"build,omitzero"`
 
 	Violations []string `json:"violations,omitempty"` // the IDs of all violations in the runs, sorted
-	Incomplete uint64   `json:"incomplete,omitempty"` // the runs whose checks a limit has cut short
+	Incomplete uint64   `json:"incomplete,omitempty"` // number of runs in which checking was cut short by a limit
 
-	// If Runs is 0, Replay is the outcome of ReplayFile on the current build, and Note is its [Replayed.Why]. Otherwise
-	// Note may say why a finding of an earlier build still counts.
+	// If Runs is 0, Replay is the outcome of running ReplayFile on the current build and Note is its [Replayed.Why].
+	// Otherwise Note may explain why a finding from an earlier build is still reported.
 	Replay ReplayState `json:"replay,omitempty"`
 	Note   string      `json:"note,omitempty"`
 
@@ -38,13 +39,13 @@ type Finding struct {
 	Command string `json:"command,omitempty"`
 }
 
-// Fails reports whether the current build has the failure.
+// Fails reports whether the failure occurs on the current build.
 func (f *Finding) Fails() bool { return f.Runs > 0 || f.Replay.Fails() }
 
-// findingOf returns the finding whose only run is r.
+// findingOf returns a finding consisting of the single run r.
 func findingOf(r *sim.Result) Finding {
-	// The server can misbehave in two ways, which the summary counts separately: it breaks an assumption as a self-test
-	// of the checks, or it sends tampered or unsolicited replies, which are the Byzantine faults.
+	// The summary counts two kinds of server misbehavior separately: assumptions broken deliberately for the checker
+	// self-test, and Byzantine faults (tampered or unsolicited replies).
 	faultyServer := r.Summary.FaultyServer > 0 || r.Summary.Faults[fault.Byzantine.String()] > 0
 
 	f := Finding{
@@ -60,14 +61,14 @@ func findingOf(r *sim.Result) Finding {
 	return f
 }
 
-// setExample makes a copy of r the example of f, and gives f the ID of r.
+// setExample stores a copy of r as f's example and updates f.ID to match.
 func (f *Finding) setExample(r *sim.Result) {
 	f.ID = r.ID()
 	f.Example = *r
 	f.Example.Evidence = slices.Clone(r.Evidence) // The runner may reuse the slice.
-	f.Example.Summary = summary.Summary{}         // It would only bloat the log.
+	f.Example.Summary = summary.Summary{}         // The summary would only bloat the log.
 
-	// These fields are not encoded, and a stored sum must equal a fresh one.
+	// Clear the fields that are not serialized, so that a sum is unchanged by a round trip through the log.
 	f.Example.Failure = nil
 	f.Example.FailFast = false
 	f.Example.Injected = fault.Set{}
@@ -78,8 +79,8 @@ func (f *Finding) addViolations(ids []string) {
 	f.Violations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.Violations, ids))))
 }
 
-// betterExample reports whether the example of f is better than that of g: it needs no faulty server, fails earlier, or
-// has the lower seed.
+// betterExample reports whether f has a better example than g. It prefers a correct server, then an earlier failure,
+// then a lower seed.
 func (f *Finding) betterExample(g *Finding) bool {
 	return cmp.Or(
 		trueFirst(!f.FaultyServer, !g.FaultyServer),
@@ -97,7 +98,7 @@ func (s *Sum) addFindings(findings ...Finding) {
 			continue
 		}
 
-		// The finding with the better example stays, with the fields that go with that, and gets the other's counts.
+		// Keep the finding with the better example and add the other finding's counts to it.
 		kept := &s.Findings[i]
 		if f.betterExample(kept) {
 			f.Scenarios = maps.Clone(f.Scenarios)
@@ -120,12 +121,12 @@ func (s *Sum) NumFindings() (n int) {
 	return n
 }
 
-// Ranked returns findings in the order in which to read them. The first is the most frequent violation that needs no
-// faulty server. Findings that no longer reproduce come last.
+// Ranked returns findings sorted by importance, starting with the most frequent violation that occurs with a correct
+// server. Findings that no longer reproduce come last.
 //
-// A violation of client-determinism comes after the other violations, even if it is more frequent. A bug that leaves
-// state behind spoils many later runs, which all count as nondeterminism, and only the run that fails by itself shows
-// the bug.
+// Client-determinism violations rank below other violations regardless of frequency. A bug that leaks state corrupts
+// many later runs, which are all reported as nondeterminism, but only a run that fails in isolation points to the
+// cause.
 func Ranked(findings []Finding) []Finding {
 	isDeterminism := func(f Finding) bool { return f.Example.Property == adapter.PropertyDeterminism }
 	return slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {

@@ -13,7 +13,8 @@ import (
 
 const knownBytesMax = 64 << 10
 
-// LoadKnown reads a file of up to 64 KiB in the format of [spec.ParseKnown]. Its errors include the name.
+// LoadKnown reads a list of known violations from the named file; see [spec.ParseKnown] for the format. The file must
+// not exceed 64 KiB. Errors include the file name.
 func LoadKnown(name string) (spec.Known, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -35,7 +36,7 @@ func LoadKnown(name string) (spec.Known, error) {
 	return k, nil
 }
 
-// Occurrences says which runs showed one of [sim.Result.Violations].
+// Occurrences summarizes the runs in which a violation occurred; see [sim.Result.Violations].
 type Occurrences struct {
 	Runs      uint64 `json:"runs"`
 	FirstSeed uint64 `json:"first_seed"` // the lowest seed
@@ -51,32 +52,33 @@ func (s *Sum) addViolation(id string, o Occurrences) {
 	s.Violations[id] = o
 }
 
-// ViolationIDs returns the sorted IDs of all violations that the runs of s have shown, known or not.
+// ViolationIDs returns the sorted IDs of all violations in s, including known ones.
 func (s *Sum) ViolationIDs() []string { return slices.Sorted(maps.Keys(s.Violations)) }
 
-// Share returns the share of the seeds that showed the violation with the given ID, rounded up to a tenth of a
-// percent. s must not be empty.
+// Share returns the percentage of seeds in which the given violation occurred, rounded up to a tenth of a percent. s
+// must not be empty.
 func (s *Sum) Share(id string) spec.Share {
 	return spec.Share((1000*s.Violations[id].Runs + s.Seeds - 1) / s.Seeds)
 }
 
-// TooFrequent reports whether a known violation has over three times its known share of the seeds, and occurs in at
-// least ten runs. A new bug probably has the same ID then. For merged directories it is enough that this holds in one
-// of them, so that the others cannot turn a sweep that has failed into a report that passes. It is also enough
-// that it holds for all builds together, because they may be compilations of one source.
+// TooFrequent reports whether a known violation occurred in at least ten runs and at more than three times its listed
+// rate, which suggests a new bug with the same ID.
+//
+// For merged results, TooFrequent also checks each directory separately, so that merging cannot dilute a failed sweep
+// into a passing report. It checks all builds combined as well, because they may come from the same source.
 func (c *Chunk) TooFrequent(id string) bool {
 	known, stated := c.Known.Share(id)
 	exceeds := func(s Sum) bool { return s.Violations[id].Runs >= 10 && s.Share(id) > 3*known }
 	return stated && (exceeds(c.Sum) || slices.ContainsFunc(c.otherSums, exceeds))
 }
 
-// NewViolations returns the sorted IDs of the violations in c that are not known, or too frequent.
+// NewViolations returns the sorted IDs of violations that are either missing from c.Known or too frequent.
 func (c *Chunk) NewViolations() []string {
 	accepted := func(id string) bool { return c.Known.Accepts(id) && !c.TooFrequent(id) }
 	return slices.DeleteFunc(c.ViolationIDs(), accepted)
 }
 
-// UnseenKnown returns the entries of c.Known that no run of c needed.
+// UnseenKnown returns the entries in c.Known that matched no violation.
 func (c *Chunk) UnseenKnown() []string {
 	_, unused := c.Known.Split(c.ViolationIDs())
 	return unused.Entries()
@@ -84,21 +86,21 @@ func (c *Chunk) UnseenKnown() []string {
 
 // acceptedBy reports whether k accepts every violation in every run of f.
 func (f *Finding) acceptedBy(k spec.Known) bool {
-	// f.Violations has only what the checks within a run have found. A crash of the worker process, or a difference
-	// between two runs, is detected from outside and is not among them. Such a finding is never accepted, even if k
-	// accepts everything that its runs have listed.
+	// Require the finding's own ID to be in f.Violations, which lists only violations detected inside a run. Findings
+	// detected from outside, such as a worker process crash or a mismatch between two runs, are never accepted.
 	isNew := func(id string) bool { return !k.Accepts(id) }
 	return slices.Contains(f.Violations, f.Example.ID()) && !slices.ContainsFunc(f.Violations, isNew)
 }
 
-// SetKnown makes [Results.Totals] and [Results.Findings] accept exactly the violations in k. By default they accept
-// what a sweep accepted when it ran. They also accept the entries that the latest sweep has, so a violation that has
-// been added to the list no longer fails the earlier sweeps. With several directories, the latest sweep of each must
-// have the entry.
+// SetKnown makes [Results.Totals] and [Results.Findings] accept exactly the violations in k.
+//
+// By default, they accept violations that were known either when a sweep ran or in the latest sweep, so additions to
+// the list apply retroactively. When directories are merged, an addition applies only if every directory's latest sweep
+// lists it.
 func (r *Results) SetKnown(k spec.Known) { r.known = &k }
 
-// accepted returns the violations that r accepts in the results of a sweep that ran with the list ofSweep. See
-// [Results.SetKnown] for the rule.
+// accepted returns the violations to accept for a sweep whose own known list was sweepKnown. See [Results.SetKnown] for
+// details.
 func (r *Results) accepted(ofSweep spec.Known) spec.Known {
 	if r.known != nil {
 		return *r.known
@@ -112,8 +114,8 @@ func commonKnown(a, b spec.Known) spec.Known {
 	return spec.KnownOf(slices.DeleteFunc(a.Entries(), notInB)...)
 }
 
-// withoutAccepted returns a copy of t without the findings that have been accepted since they were found. Their runs
-// count as Pass or, if they were not checked to the end, as Unknown.
+// withoutAccepted returns a copy of t without the findings that have since been accepted as known. Their runs are
+// reclassified as Pass, or as Unknown if checking was cut short.
 func (r *Results) withoutAccepted(t Total) *Total {
 	t.Known = r.accepted(t.Known)
 	t.Verdicts = maps.Clone(t.Verdicts)
@@ -128,8 +130,8 @@ func (r *Results) withoutAccepted(t Total) *Total {
 	return &t
 }
 
-// ignoreKnown returns s without its known violations. They change no trace, so editing the list does not make old
-// seeds new.
+// ignoreKnown returns s with Known cleared. The list does not affect traces, so a seed still counts as already run
+// after the list is edited.
 func ignoreKnown(s sim.Spec) sim.Spec {
 	s.Known = ""
 	return s

@@ -7,18 +7,19 @@ import (
 	"ticketing/sim"
 )
 
-// A lingering finding is one without a replay file, such as state that leaks from one run into the next.
+// A lingering finding has no replay file, for example because it is caused by state leaking between runs.
 //
-// A new build starts without the results of the one before, and gets the earlier findings back by replaying their
-// files. This one has none, and the new build may be just another compilation of the same source. So it stays until
-// other builds have run as many seeds as the sweep that found it had: it may take that many for a leak to show.
+// A new build normally rediscovers earlier findings by replaying their files. A finding without a file would simply
+// vanish, even if the new build were just a recompilation of the same source. It is therefore reported until other
+// builds have run as many seeds as the original sweep, since a leak may take that long to reappear.
 type lingering struct {
-	finding   Finding  // with its Build
-	spec      sim.Spec // of its sweep, without the known violations
+	finding   Finding  // Build is always set
+	spec      sim.Spec // the original sweep's Spec, with Known cleared
 	seedsLeft uint64
 }
 
-// updateLingering takes account of a chunk of the current sweep and its findings. r.sweptSeeds includes the chunk.
+// updateLingering updates the lingering findings after the current sweep logs chunk c with the given findings.
+// r.sweptSeeds must already include c.
 func (r *Results) updateLingering(c *Chunk, findings []Finding) {
 	spec := ignoreKnown(c.Spec)
 	for _, f := range findings {
@@ -41,7 +42,7 @@ func (r *Results) updateLingering(c *Chunk, findings []Finding) {
 	r.lingering = slices.DeleteFunc(r.lingering, func(l lingering) bool { return l.seedsLeft == 0 })
 }
 
-// addLingering appends the lingering findings whose ID does not fail in findings already.
+// addLingering appends the lingering findings to findings, skipping any that are known or already listed as failing.
 func (r *Results) addLingering(findings []Finding) []Finding {
 	for _, l := range r.lingering {
 		f := l.finding
@@ -49,8 +50,8 @@ func (r *Results) addLingering(findings []Finding) []Finding {
 		if isListed || f.acceptedBy(r.accepted("")) {
 			continue
 		}
-		f.Note = fmt.Sprintf("it has no replay file, so it stays until its directory has %d more seeds of %s, "+
-			"or is removed", l.seedsLeft, l.spec.Label())
+		f.Note = fmt.Sprintf("it has no replay file, so it is reported until you run %d more seeds of %s "+
+			"in its directory or remove the directory", l.seedsLeft, l.spec.Label())
 		findings = append(findings, f)
 	}
 	return findings

@@ -13,26 +13,26 @@ import (
 	"github.com/google/renameio/v2/maybe"
 )
 
-// ChunkFile is the name of the log in the directory of a [Store]. A sweep appends its plan, the outcomes of the replay
-// files and its chunks, and the Store now and then rewrites the log to compact it. Each line is a JSON object whose
-// first field is the checksum of the rest of the line:
+// ChunkFile is the name of the log file in a [Store] directory. Each sweep appends its plan, its replay outcomes and
+// its chunks, and the Store periodically compacts the log. Each line is a JSON object whose first field is a checksum
+// of the rest of the line:
 //
 //	{"crc32c":"01234567","chunk":{...}}
 const ChunkFile = "chunks.jsonl"
 
-// An entry is a line of the log. Exactly one of Plan, Chunk, Replayed and Complete is set. The last three belong to the
-// sweep of the preceding plan. Replay files are named without their directory.
+// An entry is one line of the log. Exactly one of Plan, Chunk, Replayed and Complete is set. A Plan entry starts a
+// sweep, and the entries that follow belong to that sweep. Replay file names are relative to the log's directory.
 type entry struct {
 	Plan *Plan `json:"plan,omitempty"`
 
-	Ranges Ranges `json:"ranges,omitempty"` // the seeds in Chunk, if compaction has merged several chunks
+	Ranges Ranges `json:"ranges,omitempty"` // the seeds in Chunk; set only if compaction merged several chunks
 	Chunk  *Chunk `json:"chunk,omitempty"`
 
 	Replayed *Finding `json:"replayed,omitempty"` // the outcome of a replay file
 
 	Complete bool `json:"complete,omitempty"` // see [Store.MarkComplete]
 
-	At time.Time `json:"at,omitzero"` // with Plan, when the sweep began
+	At time.Time `json:"at,omitzero"` // start time of the sweep; set only with Plan
 }
 
 // seeds returns the seeds in e.Chunk.
@@ -45,7 +45,7 @@ func (e *entry) seeds() Ranges {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// withChecksum returns the log line that has rest after its checksum field.
+// withChecksum builds a log line by prepending the checksum field to rest.
 func withChecksum(rest []byte) []byte {
 	return fmt.Appendf(nil, `{"crc32c":"%08x",%s`, crc32.Checksum(rest, castagnoli), rest)
 }
@@ -54,7 +54,7 @@ func withChecksum(rest []byte) []byte {
 func (e *entry) encode() []byte {
 	text, err := json.Marshal(e)
 	if err != nil {
-		panic(err) // Every value of an entry has a JSON encoding.
+		panic(err) // Marshaling an entry cannot fail.
 	}
 	fields := text[1:] // withChecksum supplies the opening brace.
 	return withChecksum(append(fields, '\n'))
@@ -66,8 +66,8 @@ func (e *entry) decode(line []byte) bool {
 	return bytes.Equal(line, withChecksum(rest)) && json.Unmarshal(line, e) == nil
 }
 
-// readLog calls visit with each entry of a log. It ignores a torn last line, which a crash can leave behind, and
-// returns the size of the log without that line.
+// readLog calls visit for each entry in the named log and returns the size of the intact part. It ignores a torn last
+// line, which a crash can leave behind.
 func readLog(name string, visit func(entry)) (size int64, err error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -89,7 +89,7 @@ func readLog(name string, visit func(entry)) (size int64, err error) {
 
 		var e entry
 		if intact := e.decode(line); !intact {
-			if _, err := r.Peek(1); err == io.EOF { // The line is torn, or is the empty rest after the last one.
+			if _, err := r.Peek(1); err == io.EOF { // Either the last line is torn or there are no more lines.
 				return size, nil
 			}
 			return 0, fmt.Errorf("%s: line %d is damaged; delete it to run its seeds again", name, number)
@@ -99,8 +99,8 @@ func readLog(name string, visit func(entry)) (size int64, err error) {
 	}
 }
 
-// compact rewrites a log with the chunks of each sweep merged into one entry. Without compaction, a night of 20
-// million seeds would add 40 to 70 MB, which every later sweep and report would have to read.
+// compact rewrites a log, merging each sweep's chunks into one entry. Without compaction, a nightly run of 20 million
+// seeds would add 40 to 70 MB for every later sweep and report to read.
 func compact(name string) error {
 	var entries []entry
 	_, err := readLog(name, func(e entry) {
@@ -121,7 +121,7 @@ func compact(name string) error {
 	return maybe.WriteFile(name, text, 0o666)
 }
 
-// canMerge reports whether e and next both hold chunks, of the same build and Spec.
+// canMerge reports whether e and next hold chunks with the same build and Spec.
 func (e *entry) canMerge(next entry) bool {
 	a, b := e.Chunk, next.Chunk
 	if a == nil || b == nil {
@@ -130,7 +130,7 @@ func (e *entry) canMerge(next entry) bool {
 	return a.Build == b.Build && a.Spec == b.Spec
 }
 
-// merge adds the chunk of next to that of e.
+// merge adds next's chunk to e's.
 func (e *entry) merge(next entry) {
 	e.Ranges = e.seeds()
 	e.Ranges.add(next.seeds()...)

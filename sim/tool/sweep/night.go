@@ -8,38 +8,38 @@ import (
 	"ticketing/sim"
 )
 
-// This file decides whether the directories of a report have all the results that their sweeps were asked for.
+// This file determines whether a report's directories contain all the results their sweeps were meant to produce.
 //
-// That depends on the names of the nights, and not on times or builds. Clocks say nothing about which sweeps belong
-// together, and two builds may be two compilations of the same source.
+// Sweeps are grouped by nightly run ID rather than by time or build. Timestamps do not show which sweeps belong
+// together, and different builds may come from the same source.
 
-// An attempt is a sweep into a directory. Its plan is zero if the sweep ended before it had logged one.
+// An attempt is one sweep logged in a directory. Its plan is zero if the sweep ended before logging a plan.
 type attempt struct {
 	dir      string
 	plan     Plan
-	began    time.Time // only for the readers of a report
-	complete bool      // it has run to its end; see [Store.MarkComplete]
-	replaced bool      // a later sweep into dir has taken its place; see [Plan.replaces]
+	began    time.Time // for display only
+	complete bool      // the sweep ran to completion; see [Store.MarkComplete]
+	replaced bool      // superseded by a later sweep in dir; see [Plan.replaces]
 }
 
-// sameSeeds reports whether p and q ask for the same runs, however they divide them into shards.
+// sameSeeds reports whether p and q specify the same runs, ignoring sharding.
 func (p *Plan) sameSeeds(q *Plan) bool {
 	return ignoreKnown(p.Spec) == ignoreKnown(q.Spec) && p.Seeds == q.Seeds
 }
 
-// sameShard reports whether p and q ask for the same part of the same runs, in the same night.
+// sameShard reports whether p and q have the same runs, shard and nightly run ID.
 func (p *Plan) sameShard(q *Plan) bool {
 	return p.Night == q.Night && p.sameSeeds(q) && p.Shard == q.Shard
 }
 
-// replaces reports whether an earlier sweep into the same directory need not be complete any more, now that p has
-// begun there.
+// replaces reports whether p supersedes an earlier sweep in the same directory, so that the earlier sweep no longer
+// needs to finish.
 func (p *Plan) replaces(earlier *Plan) bool {
 	if p.Night != earlier.Night {
-		return earlier.Night == "" // A night with a name can still be asked for by that name.
+		return earlier.Night == "" // Keep earlier nightly runs, which a report can still request by ID.
 	}
 	if p.Night == "" && p.Build != earlier.Build {
-		return true // Nobody is going to finish the sweeps of a build that has been replaced.
+		return true // Sweeps of an outdated build will never be resumed.
 	}
 	isOtherShard := p.Shard.Count == earlier.Shard.Count && p.Shard.Number != earlier.Shard.Number
 	return p.sameSeeds(earlier) && !isOtherShard
@@ -50,18 +50,18 @@ func (r *Results) HasNight(name string) bool {
 	return slices.ContainsFunc(r.attempts, func(a attempt) bool { return a.plan.Night == name })
 }
 
-// SetNight says which night must be complete, for [Results.Gaps], [Results.Unfinished] and [Results.Stale]. By default
-// that holds for the latest night that the logs show, and for the sweeps that have no night. The totals and the
-// findings are those of all nights in either case.
+// SetNight selects the nightly run that [Results.Gaps], [Results.Unfinished] and [Results.Stale] check for
+// completeness. By default, they check the latest nightly run in the logs and any sweeps without a nightly run ID.
+// Totals and findings always cover all nightly runs.
 func (r *Results) SetNight(name string) { r.nights = []string{name} }
 
-// latestNights returns the latest night of each log, unless another log shows that a newer night has followed it. A
-// directory with such a night has either missed the newer one or been retired. The result always includes "", which
-// stands for the sweeps without a night.
+// latestNights returns the latest nightly run ID in each log. It omits an ID if another log shows a newer run after it,
+// which means that the first log's directory missed the newer run or was retired. The result always includes "", which
+// represents sweeps without an ID.
 func latestNights(logs []*Results) []string {
 	var last, followed []string
 	for _, log := range logs {
-		// To run a shard of an old night again does not make that night new, so only its first sweep counts.
+		// Order IDs by first appearance, so that rerunning an old shard does not make its nightly run the latest.
 		var nights []string
 		for _, a := range log.attempts {
 			if a.plan.Night != "" && !slices.Contains(nights, a.plan.Night) {
@@ -75,27 +75,27 @@ func latestNights(logs []*Results) []string {
 	}
 
 	latest := slices.DeleteFunc(slices.Clone(last), func(night string) bool { return slices.Contains(followed, night) })
-	if len(latest) == 0 { // A shard has made up for an old night later, so the logs disagree about the order.
+	if len(latest) == 0 { // The logs disagree on the order because a shard caught up on an old nightly run.
 		latest = last
 	}
 	return append(latest, "")
 }
 
-// isOwed reports whether the results are incomplete unless a, and the other shards of its plan, have run to their ends.
+// isRequired reports whether attempt a and its sibling shards must finish for the results to be complete.
 func (r *Results) isOwed(a attempt) bool {
 	return !a.replaced && slices.Contains(r.nights, a.plan.Night)
 }
 
-// A Gap is what a sweep was asked to run, in all of its shards, and no directory has.
+// A Gap describes the shards and seeds of a planned sweep that are missing from every directory.
 type Gap struct {
 	sim.Spec
 	Night   string  `json:"night,omitempty"`
-	Dir     string  `json:"dir,omitempty"`     // a directory that has a part of the sweep
-	Absent  []Shard `json:"absent,omitempty"`  // the shards that have not even started
-	Missing Ranges  `json:"missing,omitempty"` // the seeds without a result, if the sweep has no time limit
+	Dir     string  `json:"dir,omitempty"`     // a directory containing part of the sweep
+	Absent  []Shard `json:"absent,omitempty"`  // shards that never started
+	Missing Ranges  `json:"missing,omitempty"` // seeds with no result; unset for time-limited sweeps
 }
 
-// Gaps returns a Gap for each sweep that lacks shards or seeds. They may have been run by any build.
+// Gaps returns a Gap for each sweep with missing shards or seeds. Results from any build count toward a sweep.
 func (r *Results) Gaps() (gaps []Gap) {
 	var seen []Plan
 	for _, a := range r.attempts {
@@ -118,13 +118,13 @@ func (r *Results) Gaps() (gaps []Gap) {
 	return gaps
 }
 
-// absentShards returns the shards of p that have no sweep in its night.
+// absentShards returns the shards of p that never started during p's nightly run.
 func (r *Results) absentShards(p Plan) (absent []Shard) {
-	if p.Night == "" && r.hasAllSeeds(&p) { // Without a night, it does not matter which sweep has run a seed.
+	if p.Night == "" && r.hasAllSeeds(&p) { // Outside a nightly run, it does not matter which sweep ran a seed.
 		return nil
 	}
 	for p.Shard.Number = range p.Shard.Count {
-		// An attempt that is owed and not complete is left to Unfinished, which can name its directory.
+		// A required shard that started but did not finish is reported by Unfinished, which can name its directory.
 		accountsForShard := func(a attempt) bool { return a.plan.sameShard(&p) && (a.complete || r.isOwed(a)) }
 		if !slices.ContainsFunc(r.attempts, accountsForShard) {
 			absent = append(absent, p.Shard)
@@ -133,7 +133,7 @@ func (r *Results) absentShards(p Plan) (absent []Shard) {
 	return absent
 }
 
-// hasAllSeeds reports whether the totals of r together have every seed of p, in all of its shards.
+// hasAllSeeds reports whether r's totals cover every seed in p, across all shards.
 func (r *Results) hasAllSeeds(p *Plan) bool {
 	notRun := Ranges{p.Seeds}
 	for _, t := range r.totals {
@@ -144,9 +144,9 @@ func (r *Results) hasAllSeeds(p *Plan) bool {
 	return len(notRun) == 0
 }
 
-// Unfinished returns the sorted directories whose log has no plan, or whose sweep has stopped early, is still running
-// or ran no seed. Results for all of its seeds make up for such a sweep, and so does a complete one of the same shard
-// under the same name.
+// Unfinished returns the sorted directories whose log has no plan or whose sweep stopped early, is still running or ran
+// no seeds. An unfinished sweep is ignored if all of its seeds have results, or if another sweep completed the same
+// shard of the same nightly run.
 func (r *Results) Unfinished() (dirs []string) {
 	for _, a := range r.attempts {
 		makesUp := func(other attempt) bool {
@@ -160,11 +160,11 @@ func (r *Results) Unfinished() (dirs []string) {
 			dirs = append(dirs, a.dir)
 		}
 	}
-	return slices.Compact(dirs) // ReadResults has read the directories in sorted order.
+	return slices.Compact(dirs) // Already sorted by ReadResults.
 }
 
-// Stale returns the sorted directories that have the replay file of a failure, but no sweep of the night. Such a
-// failure stays after its bug has been fixed, until a sweep into its directory has replayed the file.
+// Stale returns the sorted directories that contain a failing replay file but were not swept in the selected nightly
+// run. Their failures are reported even after the bug is fixed, until a sweep in that directory replays the file.
 func (r *Results) Stale() (dirs []string) {
 	for _, f := range r.Findings() {
 		dir := filepath.Dir(f.ReplayFile)
@@ -176,7 +176,8 @@ func (r *Results) Stale() (dirs []string) {
 	return slices.Compact(slices.Sorted(slices.Values(dirs)))
 }
 
-// Began returns when the latest sweep began, by the clock of its machine. It is zero if there is no sweep.
+// Began returns the latest sweep's start time, according to the machine that ran it, or the zero time if there are no
+// sweeps.
 func (r *Results) Began() (latest time.Time) {
 	for _, a := range r.attempts {
 		if a.began.After(latest) {

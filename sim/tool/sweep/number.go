@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// numberSyntax matches the input of ParseNumber. It limits the exponent so that parsing stays cheap.
+// numberSyntax matches the formats ParseNumber accepts. It limits the exponent to keep parsing cheap.
 var numberSyntax = regexp.MustCompile(`^(\d+|\d{1,3}(,\d{3})+|\d+(\.\d+)?[eE]\d{1,2})$`)
 
-// ParseNumber parses a whole number below 2^64 in any of the forms 10000, 10,000 and 1e4.
+// ParseNumber parses a whole number below 2^64, written like 10000, 10,000 or 1e4.
 func ParseNumber(text string) (uint64, error) {
 	if numberSyntax.MatchString(text) {
 		n, ok := new(big.Rat).SetString(strings.ReplaceAll(text, ",", ""))

@@ -91,7 +91,7 @@ func TestPreemptionIsFoundAgainByItsPlace(t *testing.T) {
 
 	r := after.Replay(file, false)
 	require.Equal(t, sweep.StillFails, r.State)
-	require.Equal(t, "its own run passes, but fuzzed run 1 does not", r.Why)
+	require.Equal(t, "the recorded run passes, but fuzzed run 1 does not", r.Why)
 	require.Equal(t, file.Step, r.Result.Step)
 	_, again, diverged := r.File.Replay(after, sim.Config{})
 	require.NoError(t, diverged, "the run that was found is an ordinary recording")

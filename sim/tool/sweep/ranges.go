@@ -31,7 +31,7 @@ func (r *Range) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// parsePair parses two numbers a <= b that are separated by sep.
+// parsePair parses two numbers separated by sep and checks that a <= b.
 func parsePair(text []byte, sep string) (a, b uint64, ok bool) {
 	left, right, _ := strings.Cut(string(text), sep)
 	a, errA := ParseNumber(left)
@@ -42,7 +42,7 @@ func parsePair(text []byte, sep string) (a, b uint64, ok bool) {
 // Ranges is a set of seeds. Its ranges are sorted and neither overlap nor touch.
 type Ranges []Range
 
-// add makes the set its union with ranges, which may be in any order, overlap or be empty.
+// add adds ranges to the set. They may be unsorted, overlapping or empty.
 func (r *Ranges) add(ranges ...Range) {
 	for _, x := range ranges {
 		if x.len() == 0 {
@@ -61,11 +61,11 @@ func (r *Ranges) add(ranges ...Range) {
 	}
 }
 
-// gap returns the first stretch of x that is not in the set. If the set has all of x, it returns the empty range at
-// x.To.
+// gap returns the first subrange of x that is not in the set. If the set covers all of x, gap returns the empty range
+// at x.To.
 func (r Ranges) gap(x Range) Range {
 	i := sort.Search(len(r), func(i int) bool { return r[i].To > x.From })
-	if i < len(r) && r[i].From <= x.From { // x starts within r[i], so the gap starts where that ends.
+	if i < len(r) && r[i].From <= x.From { // x starts inside r[i], so the gap starts at the end of r[i].
 		x.From = min(x.To, r[i].To)
 		i++
 	}
@@ -100,8 +100,8 @@ func (r Ranges) Seeds() (n uint64) {
 
 const shardsMax = 10_000
 
-// A Shard is one machine's share of a sweep. Chunks are dealt round-robin to Count shards, numbered from 0 like the
-// pods of a Kubernetes Job. The zero Shard has all chunks.
+// A Shard is one machine's portion of a sweep. Chunks are assigned round-robin to Count shards, which are numbered from
+// 0 like the pods of a Kubernetes Job. The zero Shard includes every chunk.
 type Shard struct{ Number, Count uint64 }
 
 // String formats s as "Number/Count".

@@ -19,25 +19,25 @@ type ReplayState string
 
 // The outcomes of a replay.
 const (
-	// StillFails means that the run has the recorded failure, or that a fuzzed run violates the same property.
+	// StillFails means that the recorded failure recurs, or that a fuzzed run violates the same property.
 	StillFails ReplayState = "still fails"
-	// FailsDifferently means that the run fails with another ID, or that it fails although it passed when it
-	// was recorded.
+	// FailsDifferently means that the run fails with a different ID, or that a run recorded as passing now fails.
 	FailsDifferently ReplayState = "fails differently"
-	// Passes means that the run passes, as it did when it was recorded, and that no fuzzed run fails.
+	// Passes means that a run recorded as passing still passes, as do any fuzzed runs.
 	Passes ReplayState = "passes"
-	// NotReproduced means that the run of a recorded failure passes, and that no fuzzed run violates its property.
-	// Either the bug is fixed, or a change has put it out of the reach of these runs. They may have failed in other
-	// ways; see [Replayed.Others].
+	// NotReproduced means that a run recorded as failing now passes and no fuzzed run violates the same property.
+	// Either the bug is fixed or these runs no longer trigger it. Fuzzed runs may still have failed in other ways; see
+	// [Replayed.Others].
 	NotReproduced ReplayState = "no longer reproduces"
 	// Unreadable means that the file cannot be loaded, or is for another client.
 	Unreadable ReplayState = "unreadable"
 )
 
-// Fails reports whether the replay file itself fails. [Replayed.Fails] also covers the other failures.
+// Fails reports whether the replay file itself fails. Use [Replayed.Fails] to include unrelated failures found during
+// the replay.
 func (s ReplayState) Fails() bool { return s == StillFails || s == FailsDifferently }
 
-// CanRun reports whether spec is for the client of s. It is false if s is nil.
+// CanRun reports whether spec refers to the session's client. It returns false if s is nil.
 func (s *Session) CanRun(spec sim.Spec) bool {
 	if s == nil {
 		return false
@@ -49,18 +49,19 @@ func (s *Session) CanRun(spec sim.Spec) bool {
 // Replayed is the result of [Session.Replay].
 type Replayed struct {
 	State ReplayState `json:"state"`
-	Why   string      `json:"why,omitempty"` // explains State where Result does not
+	Why   string      `json:"why,omitempty"` // explains State when it is not evident from Result
 
-	// Recording is the run that fails the file, or else the first of Others, or else the file's own run.
+	// Recording is the run that caused the file to fail. If there is none, it is Others[0] or, if Others is empty, the
+	// file's own run.
 	Recording
-	// Others contains the other failures that were found along the way, with one run for each failure ID.
+	// Others lists unrelated failures found during the replay, one run per failure ID.
 	Others []Recording `json:"others,omitempty"`
 }
 
 // Fails reports whether any run of the replay failed.
 func (r *Replayed) Fails() bool { return r.State.Fails() || len(r.Others) > 0 }
 
-// addOthers adds the failing runs whose IDs are new to r.
+// addOthers adds failing runs to r.Others, skipping failure IDs that r already contains.
 func (r *Replayed) addOthers(runs ...Recording) {
 	for _, run := range runs {
 		switch id := run.Result.ID(); {
@@ -77,23 +78,24 @@ func containsID(runs []Recording, id string) bool {
 	return slices.ContainsFunc(runs, func(run Recording) bool { return run.Result.ID() == id })
 }
 
-// A Recording is a run together with the replay file that repeats it.
+// A Recording pairs a run's result with the replay file that reproduces it.
 type Recording struct {
 	Result sim.Result   `json:"result"`
 	File   *replay.File `json:"-"`
 }
 
-// Replay runs f as a test, which fails or passes. If repeat is set, the run of f has [sim.Config.Repeat].
+// Replay runs f as a regression test. The repeat argument sets [sim.Config.Repeat] for the recorded run.
 //
-// After a change to the client or the simulator, a run can ask for another draw than the next one in the file. It has
-// then diverged, or left its recording, and goes on with the recorded draws that fit best (see [choice.Replay]).
+// After a change to the client or simulator, the run may diverge from the recording by requesting a draw other than the
+// next one in the file. It then continues with the best-matching recorded draws (see [choice.Replay]).
 //
-// It means little if the run of a failure now passes, because any change to the client may have moved the run away from
-// a bug that is still there. So Replay then makes a bounded number of fuzzed runs, which are the same every time. A
-// fuzzed run keeps the scenario of f and some or all of its draws up to the divergence, and draws the rest anew. If f
-// has preemptions, every other run looks for their places in the code. The file fails if a fuzzed run violates its
-// property, and any other failure goes into [Replayed.Others]. A file of a run that passed gets fuzzed runs only if it
-// diverges, and fails if one of them violates any property.
+// If a recorded failure now passes, the bug is not necessarily fixed: an unrelated change may have steered the run
+// around it. Replay therefore follows up with a bounded, deterministic series of fuzzed runs. Each keeps f's scenario
+// and some or all of the draws before the divergence, and randomizes the rest. If f records preemptions, every second
+// run targets the same preemption points. The file fails if a fuzzed run violates the recorded property; other failures
+// are listed in [Replayed.Others].
+//
+// A file that records a passing run is fuzzed only if it diverges, and fails if a fuzzed run violates any property.
 func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	_, err := s.runner.Spec(f.Spec)
 	if !s.CanRun(f.Spec) {
@@ -114,7 +116,7 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 		r.State = FailsDifferently
 		return r
 	case !f.Fails() && diverged == nil:
-		return r // It is the very run that passed when it was recorded.
+		return r // The run matches its recording exactly and still passes.
 	}
 
 	search := s.newSearch(f, &r, diverged)
@@ -129,7 +131,7 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 		r.State = NotReproduced
 	}
 	if f.Seeded {
-		r.Why = "the file holds only a seed, which may name another run on this build; " + r.Why
+		r.Why = "the file holds only a seed, which may produce a different run on this build; " + r.Why
 	}
 	if lost := f.LostDraws(recorded); len(lost) > 0 {
 		r.Why += "; the simulator no longer draws " + strings.Join(lost, ", ")
@@ -137,10 +139,10 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	return r
 }
 
-// ReplayAccepting is like [Session.Replay], but known replaces the list of violations that f was recorded with. The
-// State still reports whether the file's own failure reproduces, even if known accepts it.
+// ReplayAccepting is like [Session.Replay], but uses known in place of the known violations recorded in f. State still
+// reports whether the file's own failure reproduces, even if known accepts it.
 func (s *Session) ReplayAccepting(known spec.Known, f *replay.File, repeat bool) Replayed {
-	// A run ends at the first failure that counts, so it may take both lists to get as far as the file's own failure.
+	// A run stops at its first unaccepted violation, so reaching the recorded failure may require both lists.
 	_, unrelated := known.Split([]string{f.ID()})
 	file := *f
 	file.Known = f.Known.Union(unrelated)
@@ -159,40 +161,40 @@ func (s *Session) ReplayAccepting(known spec.Known, f *replay.File, repeat bool)
 	return r
 }
 
-// The bounds of the fuzzed runs of one file. They count steps and not time, so that all machines make the same runs.
+// Limits on fuzzing a single file. Budgets are in steps rather than time, so every machine performs the same runs.
 const (
 	fuzzedRunsMax   = 1000
-	fuzzedRunsMin   = 30      // even a slow client gets so many runs, unless they are long
-	fuzzedDivisor   = 10      // all runs together get a shrink's budget divided by this: a second with the core
-	recordableSteps = 100_000 // a run of this length is certain to fit in a replay file
-	fuzzedStepsMore = 1000    // a run may take twice the steps that the failure took, and this many more
-	repetitionsCost = 50      // a run with [sim.Config.Repeat] is charged so many times its steps
+	fuzzedRunsMin   = 30      // minimum even for slow clients, unless the runs are long
+	fuzzedDivisor   = 10      // fuzzing budget = shrink budget / fuzzedDivisor (about a second for the core)
+	recordableSteps = 100_000 // runs up to this length always fit in a replay file
+	fuzzedStepsMore = 1000    // a run's step limit is twice the recorded length plus this margin
+	repetitionsCost = 50      // step cost multiplier for runs with [sim.Config.Repeat]
 )
 
-// A search makes the fuzzed runs of a replay file whose own run has passed.
+// A search fuzzes a replay file after its recorded run passes.
 type search struct {
 	session  *Session
 	file     *replay.File
-	stepsMax int64 // the limit of each run
+	stepsMax int64 // step limit per run
 
-	// kept is the draws with which a fuzzed run may start: those of the file's own run until it left the recording. A
-	// run first draws its scenario, which is its configuration and its fault rates, and kept always has all of that.
+	// kept holds the draws that the replayed run made before it diverged. Fuzzed runs start with a prefix of them. It
+	// always includes all the scenario draws, which come first and determine the configuration and fault rates.
 	kept []choice.Draw
 
-	runs    int   // the runs so far
-	steps   int64 // what the runs have cost
-	crashes int   // the runs that have crashed or hung
+	runs    int   // number of runs so far
+	steps   int64 // steps charged to the budget so far
+	crashes int   // number of runs that crashed or hung
 
 	others []Recording // see Replayed.Others
 }
 
-// newSearch returns the search for f, given the outcome of its own run and the error of [replay.File.Replay].
+// newSearch returns a search for f, given the outcome of replaying f and the error from [replay.File.Replay].
 func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *search {
 	kept := own.File.Draws
 	if f.Seeded {
-		// The file does not say what the seed drew on the build that saved it. The scenario is the part that is most
-		// likely to be the same on this build.
-		start, _, _ := replay.Record(s, f.Seed, sim.Config{Spec: f.Spec, StepsMax: 1}) // The Spec has just run.
+		// A seed-only file records no draws, and the seed may produce a different run on this build. Keep just the
+		// scenario draws, which are the least likely to have changed.
+		start, _, _ := replay.Record(s, f.Seed, sim.Config{Spec: f.Spec, StepsMax: 1}) // The Spec is valid.
 		kept = start.Draws[:choice.ScenarioDraws(start.Draws)]
 	} else if d, ok := errors.AsType[*choice.Divergence](diverged); ok {
 		beforeDivergence := min(d.Made, len(kept))
@@ -200,20 +202,21 @@ func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *sear
 	}
 
 	steps := f.Step
-	if !f.Fails() { // The file has no step of a failure, so take the length of the run.
+	if !f.Fails() { // There is no failing step, so use the length of the run.
 		steps = own.Result.Steps
 	}
 	return &search{session: s, file: f, kept: kept, stepsMax: 2*steps + fuzzedStepsMore}
 }
 
-// run makes fuzzed runs until one fails the file or the budget is spent. It returns nil if none fails the file.
+// run performs fuzzed runs until one causes the file to fail, and returns that outcome. It returns nil if the budget
+// runs out first.
 func (x *search) run() (failure *Replayed) {
 	for x.hasBudget() {
 		x.runs++
 		seed, c := x.fuzzedRun(x.runs)
-		res, _ := x.session.Run(seed, c) // There is no error, because the Spec has run before.
+		res, _ := x.session.Run(seed, c) // Cannot fail: the Spec was already validated.
 
-		steps := x.session.runner.StartSteps() + res.Steps // Setting a run up takes time too.
+		steps := x.session.runner.StartSteps() + res.Steps // Charge for setup as well.
 		if c.Repeat {
 			steps *= repetitionsCost
 		}
@@ -221,11 +224,12 @@ func (x *search) run() (failure *Replayed) {
 
 		switch {
 		case !res.Fails():
-		case res.Property == property.StepLimit: // The run went well past the recorded failure, which shows no bug.
+		case res.Property == property.StepLimit: // Not a bug: the run just went well past the recorded failure.
 		case x.failsFile(&res):
 			run := x.record(res, c.Source)
 			failure = x.failure(run)
-			// The draws alone may not repeat a run that was steered to preemption points, so look for a better example.
+			// A run steered to preemption points may not be reproducible from its draws alone. In that case, keep
+			// looking for a better example.
 			if _, steered := c.Source.(*cluster.Locator); !steered || run.File.Expects(res) {
 				return failure
 			}
@@ -239,25 +243,25 @@ func (x *search) run() (failure *Replayed) {
 	return failure
 }
 
-// failsFile reports whether the failure of a fuzzed run counts against the file.
+// failsFile reports whether a fuzzed run's failure should cause the file to fail.
 func (x *search) failsFile(res *sim.Result) bool {
 	switch {
-	case !x.file.Fails(): // The file is of a run that passed, so it is about no property in particular.
+	case !x.file.Fails(): // The file records a passing run, so any failure counts.
 		return true
-	case Untestable(res) != nil: // A driver that cannot be tested must not look as if its bug were fixed.
+	case Untestable(res) != nil: // Do not mistake an untestable driver for a fixed bug.
 		return true
 	}
 	return res.Property == x.file.Property
 }
 
-// hasBudget reports whether the search is still within its limits of crashes, runs and steps.
+// hasBudget reports whether the search is still within its crash, run and step limits.
 func (x *search) hasBudget() bool {
-	if x.crashes == crashesMax { // Each can take seconds.
+	if x.crashes == crashesMax { // Each crash can take seconds.
 		return false
 	}
 
-	// A slow client gets a smaller budget than the core. That of a driver would pay for only about five runs, so the
-	// first runs of every client are held to the budget of the core instead.
+	// Budgets are scaled down for slow clients, which would leave a driver with only about five runs. Use the unscaled
+	// budget for the first fuzzedRunsMin runs.
 	coreBudget := x.session.shrinkSteps() / fuzzedDivisor
 	if x.runs < fuzzedRunsMin {
 		return x.steps < int64(coreBudget)
@@ -265,18 +269,17 @@ func (x *search) hasBudget() bool {
 	return x.runs < fuzzedRunsMax && x.steps < x.session.budget(coreBudget)
 }
 
-// fuzzedRun returns the seed and the Config of the fuzzed run with the given number, which counts from 1.
+// fuzzedRun returns the seed and Config for a fuzzed run. Runs are numbered from 1.
 //
-// A replay notices a divergence only when the run asks for a draw with another label than the recorded one. Many draws
-// have the same label, so a run can follow its recording for a while after the client has begun to do something else,
-// and the bug may be out of reach by then. So the runs take turns in keeping all of x.kept, a part of it, and only the
-// scenario.
+// Runs rotate between keeping all of x.kept, a prefix of it, and only the scenario. The shorter prefixes are needed
+// because divergence is detected late, only when a draw's label differs from the recorded label. Many draws share a
+// label, so by then the client may have been behaving differently for some time and the bug may be out of reach.
 func (x *search) fuzzedRun(number int) (seed uint64, c sim.Config) {
 	c = sim.Config{Spec: x.file.Spec, StepsMax: x.stepsMax, FailFast: true, NewClients: true}
 	c.Repeat = property.NeedsRepeat(x.file.Property)
 
-	// On this build, a file's seed may not even draw the scenario that failed, so some runs use another seed. All do if
-	// they may be too long to record, because only a seed can reproduce such a run.
+	// The file's seed may select a different scenario on this build, so every third run tries another seed. If runs may
+	// be too long to record, always use a seed, since nothing else could reproduce them.
 	if x.file.Seeded && (number%3 == 0 || x.stepsMax > recordableSteps) {
 		return x.file.Seed + uint64(number), c
 	}
@@ -293,7 +296,7 @@ func (x *search) fuzzedRun(number int) (seed uint64, c sim.Config) {
 	switch number % 3 {
 	case 1:
 		keep = all
-	case 2: // any length from scenarioOnly to all, chosen by a hash of the number
+	case 2: // a pseudorandom length between scenarioOnly and all
 		keep = scenarioOnly + int(choice.Mix(uint64(number))%uint64(all-scenarioOnly+1))
 	case 0:
 		keep = scenarioOnly
@@ -303,13 +306,15 @@ func (x *search) fuzzedRun(number int) (seed uint64, c sim.Config) {
 	return x.file.Seed, c
 }
 
-// aimsMax is how many of the last preemptions of a file fuzzed runs aim at. The one that provokes a race usually comes
-// shortly before the failure.
+// targetsMax limits fuzzed runs to targeting the last few preemptions in a file. The preemption that triggers a race
+// usually occurs shortly before the failure.
 const aimsMax = 4
 
-// byPlaces returns the source of a fuzzed run that preempts a guest where the file's run did, by the places in the
-// code. It resets branch for that. The runs with the numbers 0 and 1 keep all draws of the file. The others keep a
-// part, and from there on preempt every step at one of the file's last places. Every other run ignores the callers.
+// preemptionSource resets branch and wraps it in a source that preempts the guest at the same code locations as the
+// recorded run.
+//
+// Runs 0 and 1 keep all of the file's draws. Later runs keep a prefix, then preempt every subsequent step at one of the
+// last recorded preemption points. Odd-numbered runs match a preemption point regardless of the calling function.
 func (x *search) byPlaces(branch *choice.Branch, number int) *cluster.Locator {
 	draws, places := x.file.Draws, x.file.Preemptions
 	l := &cluster.Locator{Recorder: choice.Recorder{Source: branch}, Follow: places, AnyCaller: number%2 == 1}
@@ -331,32 +336,32 @@ func (x *search) record(res sim.Result, source choice.Source) Recording {
 		found.Reset(locator.Draws)
 		c.Source = &found
 	}
-	file, _, _ := replay.Record(x.session, seed, c) // There is no error, because the Spec has run before.
+	file, _, _ := replay.Record(x.session, seed, c) // Cannot fail: the Spec was already validated.
 	return Recording{res, file}
 }
 
-// failure returns the outcome of a file that its latest fuzzed run has failed.
+// failure returns the outcome to report when the latest fuzzed run causes the file to fail.
 func (x *search) failure(run Recording) *Replayed {
 	r := &Replayed{State: StillFails, Recording: run}
-	r.Why = fmt.Sprintf("its own run passes, but fuzzed run %d does not", x.runs)
+	r.Why = fmt.Sprintf("the recorded run passes, but fuzzed run %d does not", x.runs)
 	if run.Result.Property != x.file.Property {
 		r.State = FailsDifferently
 	}
 	return r
 }
 
-// note says what a search without a failure has tried.
+// note summarizes a search that did not cause the file to fail.
 func (x *search) note() string {
 	switch {
 	case len(x.others) > 0:
 		return fmt.Sprintf("none of %d fuzzed runs violates %s, but some fail in another way", x.runs, x.file.Property)
 	case !x.file.Fails():
-		return fmt.Sprintf("the run leaves its recording, and none of %d fuzzed runs fails", x.runs)
+		return fmt.Sprintf("the run diverges from its recording, and none of %d fuzzed runs fails", x.runs)
 	}
 	return fmt.Sprintf("none of %d fuzzed runs fails", x.runs)
 }
 
-// ConfigOf returns the Config with which the seed of r shows the same failure again, and ends there.
+// ConfigOf returns a Config that, with r's seed, reproduces r's failure and then stops.
 func ConfigOf(r *sim.Result) sim.Config {
 	return sim.Config{Spec: r.Spec, FailFast: true, Repeat: property.NeedsRepeat(r.Property)}
 }

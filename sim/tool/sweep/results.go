@@ -20,31 +20,32 @@ type Plan struct {
 	Shard Shard `json:"shard,omitzero"`
 	Timed bool  `json:"timed,omitempty"` // the sweep has a time limit and need not run all of Seeds
 
-	Commit string `json:"commit,omitempty"` // the commit of the build, if known
+	Commit string `json:"commit,omitempty"` // the commit the build was made from, if known
 
-	// Night is a name that all shards of one nightly run have in common, and that no other run has. It may be empty.
-	// With a name, a report can tell that a shard has only the results of earlier nights.
+	// Night is an optional ID shared by all shards of a nightly run and unique to that run. It lets a report detect
+	// shards that only have results from earlier nightly runs.
 	Night string `json:"night,omitempty"`
 }
 
-// A Total is the sum of all stored chunks of one Spec on one build. Its seeds need not be consecutive.
+// A Total is the sum of all stored chunks for one Spec and build. Its seeds need not be consecutive.
 type Total struct {
 	Chunk
 	Repeated Ranges `json:"repeated,omitempty"` // seeds that ran more than once; see [Chunk.Repeats]
 
 	done       Ranges // the seeds in the sum
-	superseded bool   // the latest sweep into its directory has another build
+	superseded bool   // the directory's latest sweep used a different build
 }
 
-// merge adds the sum of the given seeds to t, unless t has all of those seeds and every failure in the sum.
+// merge adds sum, which covers the given seeds, to t. It skips the sum if t already contains all of its seeds and
+// failures.
 //
-// A sum cannot be split by seed. If it overlaps t in part, leaving it out would lose the failures of its other seeds.
-// So it is added whole, and the seeds in the overlap count twice in all numbers, which keeps those consistent.
+// A sum cannot be split by seed, and dropping one that partially overlaps t would lose failures. It is therefore added
+// in full, and the overlapping seeds are counted twice in every statistic so that the numbers stay consistent.
 func (t *Total) merge(sum *Sum, seeds Ranges) {
 	overlap := t.done.common(seeds)
 	t.Repeated.add(overlap...)
-	// Having the seeds is not enough. A seed can pass on one machine and fail on another, for example if the client is
-	// not deterministic.
+	// Compare failures as well as seeds, because a seed can pass on one machine and fail on another, for example if the
+	// client is nondeterministic.
 	if overlap.Seeds() == seeds.Seeds() && t.hasFailuresOf(sum) {
 		return
 	}
@@ -55,34 +56,34 @@ func (t *Total) merge(sum *Sum, seeds Ranges) {
 	t.Repeats = t.Seeds - t.done.Seeds()
 }
 
-// Results is the content of a [Store] directory, or of several that have the same client.
+// Results holds the contents of one or more [Store] directories for the same client.
 type Results struct {
 	totals []*Total // one for each Spec and build
 
-	// current is the plan of the latest sweep. With several directories it is the latest plan of the first one, and its
-	// Known has only the entries that the latest plans of all directories have.
+	// current is the latest sweep's plan. In merged results it comes from the first directory, with Known reduced to
+	// the entries common to every directory's latest plan.
 	current Plan
 
-	replayed []Finding   // the outcomes of the replay files in the latest sweep of each directory
-	known    *spec.Known // the list that SetKnown has set, or nil
-	attempts []attempt   // all sweeps, directory by directory and in the order of the log
+	replayed []Finding   // replay outcomes from each directory's latest sweep
+	known    *spec.Known // the list passed to SetKnown, or nil
+	attempts []attempt   // all sweeps, grouped by directory, in log order
 
 	lingering  []lingering // the findings without a replay file
-	sweptSeeds uint64      // how many seeds the latest sweep of a single directory has run
+	sweptSeeds uint64      // number of seeds run by the latest sweep; unset in merged results
 
-	// ReadResults sets these.
-	nights        []string            // the nights that must be complete; see SetNight
-	ranOnAnyBuild map[sim.Spec]Ranges // the seeds in all logs, by their Spec without its known violations
+	// The remaining fields are set by ReadResults.
+	nights        []string            // IDs of the nightly runs that must be complete; see SetNight
+	ranOnAnyBuild map[sim.Spec]Ranges // seeds found in any log, keyed by Spec with Known cleared
 }
 
 // ReadResults reads and merges the logs in dirs, without locking them. It returns one Results for each client, with the
 // core first, or an error if a log is missing or damaged.
 //
-// A directory counts with the build of its latest sweep. Results of different builds are never added up: they stand
-// side by side, and the findings of each count.
+// Each directory contributes the results for the build its latest sweep used. Different builds are reported separately,
+// each with its own findings, and are never summed.
 //
-// The seeds of the directories may overlap in any way. The totals have every seed, finding and violation of every
-// directory, and do not depend on the order of dirs.
+// The directories' seeds may overlap arbitrarily. The totals include every seed, finding and violation from every
+// directory and do not depend on the order of dirs.
 func ReadResults(dirs ...string) (all []*Results, err error) {
 	byClient := map[sim.Spec][]*Results{}
 	for _, dir := range slices.Sorted(slices.Values(dirs)) {
@@ -99,20 +100,20 @@ func ReadResults(dirs ...string) (all []*Results, err error) {
 	for _, group := range byClient {
 		all = append(all, mergeResults(group))
 	}
-	// The label of the core is a prefix of all others.
+	// The core sorts first because its label is a prefix of every other label.
 	slices.SortFunc(all, func(a, b *Results) int { return cmp.Compare(a.Client().Label(), b.Client().Label()) })
 	return all, nil
 }
 
-// Client returns a Spec that has only the client of r.
+// Client returns a Spec that identifies r's client and has no other fields set.
 func (r *Results) Client() sim.Spec { return r.current.OnlyClient() }
 
-// mergeResults merges the results of directories that have the same client.
+// mergeResults merges results from several directories for the same client.
 func mergeResults(dirs []*Results) *Results {
 	r := &Results{current: dirs[0].current, nights: latestNights(dirs), ranOnAnyBuild: map[sim.Spec]Ranges{}}
 	var dirTotals []*Total
 	for _, one := range dirs {
-		// What a sweep has accepted in one directory must not excuse a finding in another.
+		// One directory's known violations must not suppress findings in another.
 		r.current.Known = commonKnown(r.current.Known, one.current.Known)
 		r.replayed = append(r.replayed, one.replayed...)
 		r.attempts = append(r.attempts, one.attempts...)
@@ -120,7 +121,7 @@ func mergeResults(dirs []*Results) *Results {
 		dirTotals = append(dirTotals, one.totals...)
 	}
 
-	// The largest totals go first, so that a short sweep within a long one is left out and does not count twice.
+	// Merge the largest totals first, so that a short sweep contained in a longer one is not counted twice.
 	slices.SortStableFunc(dirTotals, func(a, b *Total) int { return cmp.Compare(b.Seeds, a.Seeds) })
 	allBuilds := map[sim.Spec]*Total{}
 	for _, part := range dirTotals {
@@ -159,7 +160,7 @@ func (r *Results) apply(dir string, e entry) {
 	}
 }
 
-// addPlan notes that a sweep with the plan p has begun in dir. The entries that follow belong to it.
+// addPlan records the start of a sweep with plan p in dir. Subsequent log entries belong to this sweep.
 func (r *Results) addPlan(dir string, p *Plan, at time.Time) {
 	r.current = *p
 	r.sweptSeeds = 0
@@ -169,26 +170,26 @@ func (r *Results) addPlan(dir string, p *Plan, at time.Time) {
 	}
 	r.attempts = append(r.attempts, attempt{dir: dir, plan: *p, began: at})
 
-	r.Total(p) // A sweep has a total even if it runs no seed.
+	r.Total(p) // Create the total even if the sweep runs no seeds.
 	for _, t := range r.totals {
 		t.superseded = t.Build != p.Build
 	}
 
-	// The sweep replays all files again, so forget the old outcomes, except for the failures. The sweep may be killed
-	// before it has logged the new outcome of a file, and a finding must not disappear because of that.
+	// Drop the old replay outcomes, since the new sweep replays every file. Keep the failures, though, so that no
+	// finding is lost if the sweep is killed before it logs the new outcomes.
 	r.replayed = slices.DeleteFunc(r.replayed, func(f Finding) bool { return !f.Fails() })
 }
 
-// completeSweep notes that the current sweep has run out of seeds or time.
+// completeSweep records that the current sweep ran out of seeds or time.
 func (r *Results) completeSweep() {
-	// A sweep whose time was up before its first seed has tested nothing. There is no attempt if the line with its plan
-	// has been deleted.
+	// A sweep that timed out before its first seed tested nothing and is not complete. r.attempts can be empty if the
+	// plan's line was deleted from the log.
 	if len(r.attempts) > 0 && r.Total(&r.current).Seeds > 0 {
 		r.attempts[len(r.attempts)-1].complete = true
 	}
 }
 
-// addReplayed records f as the outcome of its replay file in dir, in place of any earlier one.
+// addReplayed records f as the outcome of its replay file in dir, replacing any earlier outcome.
 func (r *Results) addReplayed(dir string, f Finding) {
 	f.ReplayFile = filepath.Join(dir, f.ReplayFile)
 	f.Build = r.current.Build
@@ -196,7 +197,7 @@ func (r *Results) addReplayed(dir string, f Finding) {
 	r.replayed = append(r.replayed, f)
 }
 
-// addChunk adds c, which has the given seeds and is from the log in dir, to its total.
+// addChunk adds a chunk from dir's log, covering the given seeds, to the matching total.
 func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
 	sum := c.Sum
 	sum.Findings = nil
@@ -212,7 +213,7 @@ func (r *Results) addChunk(dir string, c *Chunk, seeds Ranges) {
 	r.updateLingering(c, sum.Findings)
 }
 
-// Total returns the total for the Spec and build of p. If r has none yet, Total adds an empty one.
+// Total returns the total for p's Spec and build, creating an empty one if necessary.
 func (r *Results) Total(p *Plan) *Total {
 	for _, t := range r.totals {
 		if t.Build == p.Build && t.Spec == p.Spec {
@@ -227,8 +228,8 @@ func (r *Results) Total(p *Plan) *Total {
 // totalOf returns the total to which c belongs.
 func (r *Results) totalOf(c *Chunk) *Total { return r.Total(&Plan{Build: c.Build, Spec: c.Spec}) }
 
-// Totals returns a total for each Spec and each build that is the latest of a directory, sorted by their labels. It
-// leaves out the findings that are now accepted as known.
+// Totals returns one total per Spec and build, sorted by label. It includes only each directory's latest build and
+// omits findings that are now accepted as known.
 func (r *Results) Totals() (totals []*Total) {
 	for _, stored := range r.totals {
 		if stored.superseded || stored.Seeds == 0 && !r.showsEmpty(stored) {
@@ -250,30 +251,34 @@ func (r *Results) Totals() (totals []*Total) {
 	return totals
 }
 
-// showsEmpty reports whether a total without seeds is worth showing, which fails a report because nothing ran. It is
-// not if no sweep owes those seeds any more, or if another build has some, as when a shard has no share of them.
+// showsEmpty reports whether to include a total with no seeds, which fails the report because nothing ran. The total is
+// omitted if its sweep is no longer required, or if another build ran seeds for the same Spec (a shard may simply have
+// been assigned none).
 func (r *Results) showsEmpty(t *Total) bool {
 	owesSeeds := func(a attempt) bool { return r.isOwed(a) && a.plan.Build == t.Build && a.plan.Spec == t.Spec }
 	hasSeeds := func(other *Total) bool { return other.Spec == t.Spec && other.Seeds > 0 }
 	return slices.ContainsFunc(r.attempts, owesSeeds) && !slices.ContainsFunc(r.totals, hasSeeds)
 }
 
-// hasSeveralBuilds reports whether the directories differ in the builds of their latest sweeps.
+// hasSeveralBuilds reports whether the directories' latest sweeps used different builds.
 func (r *Results) hasSeveralBuilds() bool {
 	return slices.ContainsFunc(r.totals, func(t *Total) bool { return !t.superseded && t.Build != r.current.Build })
 }
 
-// fileStillFails reports whether the replay file of a finding can still be offered as a way to reproduce it. Since a
-// seed hit the finding, the file may have been deleted. It may also have been damaged or edited, so that a later sweep
-// has replayed it without a failure.
+// fileStillFails reports whether a replay file can still be used to reproduce its finding. It returns false if the file
+// was deleted or if a later sweep replayed it without a failure, for example because it was edited or corrupted.
 func (r *Results) fileStillFails(path string) bool {
 	replayedWithoutFailure := func(f Finding) bool { return f.ReplayFile == path && !f.Fails() }
 	return exists(path) && !slices.ContainsFunc(r.replayed, replayedWithoutFailure)
 }
 
-// Findings returns what the seeds in the totals have hit, the other findings whose files the latest sweeps have
-// replayed, and the lingering ones, which are of earlier builds and have no file. They are in the order of [Ranked].
-// Each build has findings of its own. Known violations are no findings.
+// Findings returns all findings other than known violations, in [Ranked] order. They come from:
+//
+//   - failing seeds in the totals;
+//   - files replayed by the latest sweeps;
+//   - failures on earlier builds that have no replay file.
+//
+// Findings from different builds are listed separately.
 func (r *Results) Findings() (findings []Finding) {
 	byBuild := map[sim.Hash]*Sum{}
 	for _, t := range r.Totals() {
@@ -284,11 +289,10 @@ func (r *Results) Findings() (findings []Finding) {
 		findings = append(findings, byBuild[build].Findings...)
 	}
 
-	// A replay file belongs to no sweep in particular, so no sweep's own list of known violations applies to it.
+	// Replay files are not tied to a particular sweep, so only the current known list applies.
 	known := r.accepted("")
 
-	// Several directories can each have a file for the same ID, with different outcomes. Ranked puts the worst outcome
-	// first, so that is the one that gets listed.
+	// Several directories may report different outcomes for the same ID. List only the worst, which Ranked sorts first.
 	for _, f := range Ranked(r.replayed) {
 		if !r.hasSeveralBuilds() {
 			f.Build = 0

@@ -19,12 +19,11 @@ import (
 	"ticketing/sim/tool/replay"
 )
 
-// ErrDriver means that a driver could not be tested, for example because it broke the protocol in which it talks
-// to the simulator.
+// ErrDriver means that a driver could not be tested, for example because it violated the simulator's line protocol.
 var ErrDriver = errors.New("the driver cannot be tested")
 
-// Untestable returns the reason why the driver in the run r could not be tested, as an error that wraps [ErrDriver]. It
-// returns nil for any other result.
+// Untestable returns an error wrapping [ErrDriver] if r failed because its driver could not be tested. Otherwise it
+// returns nil.
 func Untestable(r *sim.Result) error {
 	if r.Property != property.AdapterError || r.Driver == "" {
 		return nil
@@ -32,38 +31,38 @@ func Untestable(r *sim.Result) error {
 	return fmt.Errorf("%w: seed %d: %s", ErrDriver, r.Seed, strings.Join(r.Evidence, "\n"))
 }
 
-// ErrWorker means that a worker process could not be started, or ended for a reason that no seed reproduces.
+// ErrWorker means that a worker process failed to start, or died in a way that no seed reproduces.
 var ErrWorker = worker.ErrProcess
 
-// The defaults of [adapter.Adapter.StepCPU] and [adapter.Adapter.ShrinkSteps].
+// Defaults for [adapter.Adapter.StepCPU] and [adapter.Adapter.ShrinkSteps].
 const (
 	defaultStepCPU     = 500 * time.Millisecond
 	defaultShrinkSteps = 3_000_000
 )
 
-// Isolate returns a copy of a for which sweeps and sessions run no code of a client in this process, but only in worker
-// processes. They then survive a client that hangs, overflows its stack, exhausts memory or ends the process, and
-// report it as a violation. If a is Sandboxed, its runs stay here.
+// Isolate returns a copy of a that makes sweeps and sessions run all client code in worker processes. If the client
+// hangs, overflows its stack, runs out of memory or exits, they survive and report a violation. Sandboxed clients do
+// not need worker processes and are unaffected.
 //
-// A worker process is this executable, started with args. There, the first call of Isolate does not return, but runs
-// the parent's jobs with the client of that call. So make that call early in main, and make it for the client whose
-// runs the parent sends. It does not matter which Sandboxed clients the parent isolates later, because their runs are
-// never sent. A worker process ends when its parent does.
+// Worker processes re-execute the current program with args, and exit when the parent does. In a worker process, the
+// first call to Isolate never returns; it serves the parent's jobs using that call's adapter. Call Isolate early in
+// main, with the client the workers should run. The parent may later isolate any number of Sandboxed clients, since
+// their runs are never sent to a worker process.
 func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
 	worker.ServeIfWorker(a, cmp.Or(a.StepCPU, defaultStepCPU))
-	go worker.Identity() // If a compilation can replace the executable, read it before that happens.
+	go worker.Identity() // Hash the executable now, before a rebuild can replace it.
 	isolated := *a
 	isolated.Worker = append([]string{os.Args[0]}, args...)
 	return &isolated
 }
 
-// Debugged reports whether this process was started by a debugger, or by another tracer such as strace. It asks the
-// operating system, unless the environment variable TICKETING_DEBUGGER is 1 or 0.
+// Debugged reports whether this process was started by a debugger or another tracer, such as strace. Set the
+// environment variable TICKETING_DEBUGGER to 1 or 0 to override the detection.
 func Debugged() bool { return worker.Debugged() }
 
-// Debuggable undoes [Isolate] if this process is [Debugged], and otherwise returns a. All runs of the result then take
-// place in this process, where breakpoints are hit. No watchdog limits them, so a pause is no hang, and a crash of the
-// client is one of this process.
+// Debuggable undoes [Isolate] if this process is [Debugged], so that simulations run in-process and hit breakpoints.
+// Otherwise it returns a unchanged. In-process runs have no watchdog, so pausing does not count as a hang, but a client
+// crash takes down the whole process.
 func Debuggable(a *adapter.Adapter) *adapter.Adapter {
 	if !Debugged() {
 		return a
@@ -76,50 +75,49 @@ func Debuggable(a *adapter.Adapter) *adapter.Adapter {
 // A Session runs, replays and shrinks single simulations. Unlike a [sim.Runner], it turns panics and crashes into
 // results, so that their seeds are not lost. A Session is not safe for concurrent use.
 type Session struct {
-	// Progress, if not nil, is called periodically by Shrink, with the steps that it has spent and its budget.
+	// Progress, if not nil, is called periodically by Shrink with the number of steps used and the step budget.
 	Progress func(done, total uint64)
-	// ShrinkEffort multiplies the budget of Shrink; 0 means 1. The budget counts steps, so the same effort gives the
-	// same result on every machine.
+	// ShrinkEffort multiplies Shrink's budget; 0 means 1. The budget is measured in steps, so a given effort produces
+	// the same result on every machine.
 	ShrinkEffort int
 
 	runner *worker.Runner
 }
 
-// NewSession returns a Session for the clients of a. If a is nil, it runs this module's client core.
+// NewSession returns a Session that runs clients from adapter a, or this module's client core if a is nil.
 func NewSession(a *adapter.Adapter) *Session {
 	return &Session{runner: worker.NewRunner(cmp.Or(a, core.Default))}
 }
 
-// Close ends the worker process and releases the resources of the clients. A later run starts new ones.
+// Close stops the worker process and releases the clients' resources. A later run recreates them.
 func (s *Session) Close() error { return s.runner.Close() }
 
 // slowdown returns how many times slower the session's client is than the core.
 func (s *Session) slowdown() int { return max(1, s.runner.Adapter.Cost) }
 
-// shrinkSteps returns the budget of one Shrink, before it is scaled to the session's client.
+// shrinkSteps returns the step budget for one Shrink call, before scaling for the client's speed.
 func (s *Session) shrinkSteps() int { return cmp.Or(s.runner.Adapter.ShrinkSteps, defaultShrinkSteps) }
 
-// budget scales a budget of steps that suits the core down to the session's client, so that a search takes about as
-// long. It divides by only a quarter of the slowdown, because with the core most of a search's time goes to preparing
-// the runs.
+// budget scales down a step budget chosen for the core, so that a search takes about the same time with the session's
+// client. It divides by only a quarter of the slowdown because searches on the core spend most of their time setting up
+// runs.
 func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.slowdown()/4)) }
 
-// Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only for an invalid c. A panic, a crash or a
-// client that cannot be tested is a result that fails.
+// Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid. Panics, crashes and
+// untestable clients are reported as failing results.
 //
-// If the client comes from [Isolate], the run takes place in a worker process, and c.Source and the callbacks see it
-// with some delay. If it crashes or hangs, they see it up to that point, and the result is [sim.Result.Crashed].
-// c.Source must then be nil or supported by choice.TakeSnapshot.
+// If the client comes from [Isolate], the simulation runs in a worker process, and c.Source must be nil or supported by
+// choice.TakeSnapshot. Calls to c.Source and the callbacks are relayed with some delay. If the run crashes or hangs,
+// they cover everything up to that point and [sim.Result.Crashed] reports true.
 func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) { return s.runner.Run(seed, c) }
 
-// Showing returns a runner for the one run that a user gets to see. Its runs are those of [Session.Run], but a worker
-// process hides nothing of them:
+// Showing returns a runner for displaying a run to the user. It behaves like [Session.Run], with two differences:
 //
-//   - onPrint gets each line that the client, the simulator or a check prints there, by whichever means. The lines
-//     come in order with the calls of Config.Event, and include the last ones before a crash.
-//   - If this process is [Debugged], the runs take place here instead, as with [Debuggable].
+//   - onPrint receives every line printed in the worker process by the client, the simulator or a checker, including
+//     the last lines before a crash. The calls are interleaved in order with calls to Config.Event.
+//   - If this process is [Debugged], the simulation runs in-process, as with [Debuggable].
 //
-// What a run prints in this process is not intercepted.
+// Output from in-process runs is not intercepted.
 func (s *Session) Showing(onPrint func(trace.LogLine)) replay.Runner {
 	return showing{s.runner, onPrint}
 }
@@ -135,26 +133,25 @@ func (s showing) Run(seed uint64, c sim.Config) (sim.Result, error) {
 	return s.runner.Show(seed, c, s.onPrint)
 }
 
-// HidesRuns reports whether it is worth repeating a run of s with [Session.Showing]: something was printed in its
-// worker process, or it has one although this process is [Debugged].
+// HidesRuns reports whether repeating a run with [Session.Showing] would reveal more. It is true if s uses a worker
+// process and either the worker printed something or this process is [Debugged].
 func (s *Session) HidesRuns() bool { return s.runner.HidesRuns() }
 
-// Explore model-checks the session's client on a scope, which is a configuration small enough to visit all its states.
-// It takes the arguments of [explore.Run], but ignores Options.Watch.
+// Explore model-checks the session's client on a scope, a configuration small enough to search exhaustively. The
+// arguments are the same as for [explore.Run], except that Options.Watch is ignored.
 //
-// If the client comes from [Isolate], the search takes place in a worker process. A crash or a hang is then a
-// violation, and the number of states is the only count in its report. An error may wrap [ErrWorker].
+// If the client comes from [Isolate], the search runs in a worker process. A crash or hang is then reported as a
+// violation, with no statistics other than the state count. The returned error may wrap [ErrWorker].
 func (s *Session) Explore(scope sim.Spec, o explore.Options) (explore.Report, error) {
 	return s.runner.Explore(scope, o)
 }
 
-// Build identifies the code of the simulator and of the session's client. It is a hash of this executable and, for a
-// guest or a driver, of its code and its runtime. Other code is always another build, and the same source may be one
-// too, if it was compiled in another way.
+// Build returns a hash identifying the simulator and client code. It covers this executable and, for a guest or driver,
+// the client's code and runtime. Any code change alters the hash, and so may compiling the same source differently.
 func (s *Session) Build() sim.Hash {
 	return sim.Hash(cmp.Or(worker.ExecutableHash(), unknownExecutable) ^ s.runner.Adapter.Build)
 }
 
-// unknownExecutable stands for the hash of an executable that cannot be read. Each of its processes is then a build of
-// its own, and never takes the results of other code for its own.
+// unknownExecutable replaces the executable's hash if the file cannot be read. It is random so that each process counts
+// as a separate build and never reuses results from different code.
 var unknownExecutable = rand.Uint64()

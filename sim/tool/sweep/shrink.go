@@ -12,38 +12,38 @@ import (
 	"ticketing/sim/tool/replay"
 )
 
-// A ShrinkEnd says why the search for a simpler run has ended.
+// A ShrinkEnd is the reason shrinking stopped.
 type ShrinkEnd string
 
-// The ends of a search. After all but the first, there may be a simpler run.
+// Reasons for shrinking to stop. For all but Minimal, further shrinking might find a simpler run.
 const (
 	Minimal          ShrinkEnd = "minimal"           // no single change to the draws shortens the run
 	OutOfBudget      ShrinkEnd = "out of budget"     // see Session.ShrinkEffort
 	Interrupted      ShrinkEnd = "interrupted"       // the context was done
-	CandidateCrashed ShrinkEnd = "candidate crashed" // another run crashed or hung, which ended the worker process
+	CandidateCrashed ShrinkEnd = "candidate crashed" // a candidate run crashed or hung the worker process
 )
 
-// Note says in a sentence what e means for a user of ticketsim, after a search with the given
-// [Session.ShrinkEffort]. It returns "" unless there may be a simpler run.
+// Note returns a one-sentence explanation of e for ticketsim users, or "" if shrinking ran to completion. effort is the
+// [Session.ShrinkEffort] that was used.
 func (e ShrinkEnd) Note(effort int) string {
 	switch e {
 	case OutOfBudget:
-		return fmt.Sprintf("the shrinker has used up its budget; "+
+		return fmt.Sprintf("the shrinker ran out of budget; "+
 			"'run' with --shrink-effort %d gives it ten times as long", 10*max(1, effort))
 	case Interrupted:
 		return "the shrinker was stopped early, so there may be a shorter run"
 	case CandidateCrashed:
-		return "the shrinker has stopped at a similar run that crashes or hangs, so there may be a shorter run"
+		return "the shrinker stopped because a candidate run crashed or hung, so there may be a shorter run"
 	}
 	return ""
 }
 
-// Shrink searches for a simpler run with the failure of f. It prefers the fewest kinds of faults, and then the fewest
-// steps. The result never has more steps than f, or a kind of fault that f lacks. If ctx is done or the budget of steps
-// runs out, Shrink returns the best run so far.
+// Shrink searches for a simpler run that fails the same way as f. It minimizes the number of fault kinds first, then
+// the number of steps. The result is never longer than f and never introduces a new kind of fault. If ctx is done or
+// the step budget runs out, Shrink returns the best run so far.
 //
-// Shrink returns f and an error if f is not a reproducible violation, of a property by the client or of an assumption
-// by the server. It does the same if f is a crash or a hang, or holds only a seed.
+// Only reproducible violations of a client property or server assumption can be shrunk. For anything else, including
+// crashes, hangs and seed-only files, Shrink returns f and an error.
 func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.File, end ShrinkEnd, err error) {
 	if err := checkShrinkable(f); err != nil {
 		return f, "", err
@@ -52,11 +52,11 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 	best := worker.Shrinking{Draws: f.Draws}
 	budget := s.budget(s.shrinkSteps()) * int64(max(1, s.ShrinkEffort))
 	if scenario.IsScope(f.Scenario) {
-		// A run of a scope is a counterexample of package explore, which has already searched for the shortest one.
+		// This is a counterexample from the model checker, which already searched for the shortest one.
 		budget /= 10
 	}
 	err = s.runner.Shrink(f, budget, func(p worker.Shrinking) bool {
-		if p.Draws != nil { // A report without draws only tells of the steps that are spent.
+		if p.Draws != nil { // Draws is nil if the best run has not changed.
 			best.Draws = p.Draws
 		}
 		best.Ended, best.Minimal = p.Ended, p.Minimal
@@ -76,7 +76,7 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 	defer fresh.Close()
 	short, res, diverged := candidate.Replay(fresh, sim.Config{})
 	if diverged != nil || !f.Expects(res) {
-		return f, "", errors.New("the failure does not recur by itself, so it cannot be shrunk")
+		return f, "", errors.New("the failure does not recur in isolation, so it cannot be shrunk")
 	}
 
 	switch {
@@ -90,7 +90,7 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 	return short, CandidateCrashed, nil
 }
 
-// checkShrinkable returns an error that says why f cannot be shrunk, or nil if it is worth trying.
+// checkShrinkable returns an error explaining why f cannot be shrunk, or nil if shrinking is worth trying.
 func checkShrinkable(f *replay.File) error {
 	switch {
 	case f.Verdict == sim.Pass:
@@ -102,7 +102,7 @@ func checkShrinkable(f *replay.File) error {
 	case property.IsCrash(f.Property):
 		return errors.New("a run that crashes or hangs cannot be shrunk")
 	case f.Seeded:
-		// Callers record a run before they shrink it, and a recording holds only the seed if it has too many draws.
+		// Callers record a run before shrinking it, so a seed-only file means that there were too many draws to record.
 		return errors.New("the run is too long to shrink; look for the failure with fewer --ops")
 	}
 	return nil

@@ -25,17 +25,21 @@ const (
 	compactEveryBytes  = 16 << 20 // a Store compacts its log after appending this much
 )
 
-// A Store checkpoints sweeps in a directory, which holds a log (see [ChunkFile]) and a replay file for each finding.
-// A sweep that is killed loses only its unfinished chunks, and the next sweep resumes from there. The exception is
-// Windows, where the occasional rewrite that compacts the log is not atomic.
+// A Store checkpoints sweeps in a directory, which holds a log (see [ChunkFile]) and a replay file for each finding. If
+// a sweep is killed, only its unfinished chunks are lost and the next sweep resumes where it left off. This is not
+// guaranteed on Windows, where log compaction is not atomic.
 //
-// A finding is its replay file, as in go test -fuzz. Every sweep replays the files first: a finding fails for as
-// long as its file does; see [Session.Replay]. A Store never removes a file, and never changes one
-// that has draws. A file that holds only a seed is provisional: the Store replaces it with the seed of a better
-// example, and in the end with the shrunk run.
+// Replay files act as regression tests, like the corpus of go test -fuzz. Every sweep starts by replaying them, and a
+// finding keeps failing until its file passes; see [Session.Replay]. A Store never removes a file or modifies one that
+// contains recorded draws. Seed-only files are provisional: the Store overwrites them when it finds a better example,
+// and finally with the shrunk run.
 //
-// To run a sweep with a Store, call [Store.Begin] for Options.Skip, pass [Store.AddChunk] as Options.Chunk, call
-// [Store.MarkComplete] unless the sweep has stopped early, and then call [Store.End].
+// To run a sweep with a Store:
+//
+//  1. Call [Store.Begin] to obtain Options.Skip.
+//  2. Call [Run] with [Store.AddChunk] as Options.Chunk.
+//  3. Call [Store.MarkComplete], unless the sweep stopped early.
+//  4. Call [Store.End].
 //
 // A Store is not safe for concurrent use.
 type Store struct {
@@ -44,7 +48,7 @@ type Store struct {
 	adapter *adapter.Adapter
 	comment CommentFunc
 	lock    *flock.Flock
-	files   map[string]string // by ID, the name of a replay file that shows that failure on this build
+	files   map[string]string // maps each failure ID to a replay file that reproduces it on this build
 
 	logName string
 	log     logFile
@@ -52,20 +56,20 @@ type Store struct {
 	err     error // first write error; the log may now end in a torn line, so nothing more is appended
 }
 
-// A CommentFunc returns the comment for a replay file, given the result of its run. It must be safe for concurrent
-// use. report.Comment is the usual one.
+// A CommentFunc returns the comment for a replay file, given the result of its run. It must be safe for concurrent use.
+// Most callers use report.Comment.
 type CommentFunc func(*Session, *replay.File, *sim.Result) string
 
-// logFile is the part of [os.File] into which tests inject faults.
+// logFile is the subset of [os.File] used for the log. It lets tests inject faults.
 type logFile interface {
 	io.WriteCloser
 	Sync() error
 	Stat() (fs.FileInfo, error)
 }
 
-// OpenStore opens and locks dir, creating it if necessary. If another process holds the lock, the error names that
-// process. The Store records and replays findings with the client a (nil for the core), and annotates their files
-// with comment.
+// OpenStore opens and locks dir, creating it if necessary. If another process holds the lock, the error identifies that
+// process. The Store uses adapter a (nil for the core) to record and replay findings, and calls comment to annotate
+// their files.
 func OpenStore(dir string, a *adapter.Adapter, comment CommentFunc) (*Store, error) {
 	s := &Store{
 		dir:     dir,
@@ -105,7 +109,7 @@ func (s *Store) lockDir() error {
 	return os.WriteFile(note, holder, 0o666)
 }
 
-// load opens and reads the log. It removes what a crash can leave behind: a torn last line and temporary files.
+// load opens and reads the log. It also cleans up after a crash by removing a torn last line and any temporary files.
 func (s *Store) load() error {
 	if info, err := os.Stat(s.logName); err == nil && info.Size() > compactOnOpenBytes {
 		if err := compact(s.logName); err != nil {
@@ -124,7 +128,7 @@ func (s *Store) load() error {
 		return errors.Join(err, s.log.Close())
 	}
 
-	// To replace the file NAME atomically, package renameio writes ".NAME" followed by a number, and renames that.
+	// Package renameio names its temporary files ".NAME" followed by a number, where NAME is the file being replaced.
 	for _, target := range []string{"*" + replayExt, ChunkFile} {
 		temporary, _ := filepath.Glob(filepath.Join(s.dir, "."+target+"[0-9]*"))
 		for _, name := range temporary {
@@ -132,7 +136,7 @@ func (s *Store) load() error {
 		}
 	}
 
-	// Make the directory entry of a new log durable, on systems that support it.
+	// Sync the directory, where supported, so that a newly created log survives a crash.
 	if d, err := os.Open(s.dir); err == nil {
 		_ = d.Sync()
 		d.Close()
@@ -145,17 +149,17 @@ func (s *Store) openLog() (err error) {
 	return err
 }
 
-// Begin logs p and replays the files in the directory. It returns the seeds of the Spec that the sweep should skip:
-// those that this build has run or, if newSeeds is set, that any build has run.
+// Begin logs p, replays the files in the directory, and returns the seeds the sweep should skip. These are the seeds
+// already run with p's Spec on this build or, if newSeeds is set, on any build.
 //
-// A directory tracks the findings of one client, so Begin returns an error if it holds those of another.
+// Each directory tracks a single client. Begin returns an error if the directory holds another client's results.
 func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 	if last := s.current.Spec; last != (sim.Spec{}) && last.OnlyClient() != p.OnlyClient() {
-		return nil, fmt.Errorf("%s holds the results of the client %q; use another directory", s.dir, last.ClientName())
+		return nil, fmt.Errorf("%s holds results for client %q; use another directory", s.dir, last.ClientName())
 	}
 
-	// Logging the plan discards outcomes of the previous sweep, and replaying the files can take long. So replay them
-	// all first, and only then log the plan together with the new outcomes.
+	// Replay the files before logging the plan. Logging it discards replay outcomes from the previous sweep, and
+	// producing the new ones can take a long time.
 	entries := []entry{{Plan: &p, At: time.Now().UTC()}}
 	replayed, err := s.runFiles(&p)
 	if err != nil {
@@ -180,14 +184,14 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 	return skip, nil
 }
 
-// AddChunk logs c and adds it to the results once it is durable. Each of its findings then has a replay file, which
-// until [Store.End] may only name a seed.
+// AddChunk durably logs c and then adds it to the results. It also saves a replay file for each new finding, although
+// the file may contain only a seed until [Store.End] is called.
 func (s *Store) AddChunk(c *Chunk) (err error) {
-	if err := s.checkPresent(); err != nil { // Another sweep may own the directory by now, so save no files there.
+	if err := s.checkPresent(); err != nil { // Do not write to a directory that another sweep may now own.
 		return err
 	}
 	defer func() {
-		if err != nil { // If the directory vanished in the meantime, that is the clearer message.
+		if err != nil { // If the directory was removed in the meantime, report that instead.
 			err = cmp.Or(s.checkPresent(), err)
 		}
 	}()
@@ -206,11 +210,11 @@ func (s *Store) AddChunk(c *Chunk) (err error) {
 	return s.saveBetterSeeds(c)
 }
 
-// saveBetterSeeds updates the file of each finding whose best example so far is in c, which has just been logged.
+// saveBetterSeeds updates the replay file of every finding whose best example so far comes from c. The chunk must
+// already be logged.
 //
-// A report describes the best example of a finding, and points to its file. The file was saved for the first example,
-// and End replaces it with the best. If the sweep is killed before that, the file must still name the same seed as the
-// report.
+// A report describes a finding's best example and links to its file, but the file initially holds the first example
+// found. Updating it here keeps the two consistent even if the sweep is killed before End.
 func (s *Store) saveBetterSeeds(c *Chunk) (err error) {
 	for _, best := range s.totalOf(c).Findings {
 		isBest := func(f Finding) bool { return f.ID == best.ID && f.Example.Seed == best.Example.Seed }
@@ -221,13 +225,13 @@ func (s *Store) saveBetterSeeds(c *Chunk) (err error) {
 	return err
 }
 
-// MarkComplete logs that the sweep has run out of seeds or time, and was not stopped early. Until then, it is
-// [Results.Unfinished].
+// MarkComplete logs that the sweep ended normally, by running out of seeds or time. Until it is called,
+// [Results.Unfinished] includes the sweep.
 func (s *Store) MarkComplete() error { return s.append(entry{Complete: true}) }
 
-// End is the last step of a sweep. It shrinks the example of each finding whose file holds only a seed, on up to
-// workers goroutines, and saves the result in that file. Once ctx is done, the remaining files keep only their seeds,
-// and the next sweep that has such a finding shrinks it.
+// End finishes a sweep. For each finding with a seed-only file, it shrinks the example and saves the result to the
+// file, using at most workers goroutines. If ctx is cancelled, the remaining files stay seed-only until a later sweep
+// with the same findings shrinks them.
 func (s *Store) End(ctx context.Context, workers int) error {
 	var g errgroup.Group
 	g.SetLimit(max(1, workers))

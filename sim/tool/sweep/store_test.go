@@ -263,7 +263,7 @@ func TestStoreHoldsOneClient(t *testing.T) {
 	require.NoError(t, err)
 	p.Client = "full"
 	_, err = s.Begin(p, false)
-	require.ErrorContains(t, err, `holds the results of the client "core"`)
+	require.ErrorContains(t, err, `holds results for client "core"`)
 }
 
 func TestReplacedDirectory(t *testing.T) {

@@ -1,22 +1,22 @@
 // Package sweep runs many seeds in parallel and aggregates their results.
 //
-// The unit of work is the [Chunk]: up to 4,096 consecutive seeds of one [sim.Spec] on one build. The result of a sweep
-// is the sum of its chunks in any order, so a sweep can be stopped, resumed, sharded across machines and merged.
+// The unit of work is the [Chunk]: up to 4,096 consecutive seeds of one [sim.Spec] on one build. A sweep's result is
+// the sum of its chunks, added in any order, so sweeps can be stopped, resumed, sharded across machines and merged.
 //
 //   - [Run] runs a sweep and groups its failures by ID into findings.
-//   - A [Store] checkpoints the chunks in a directory and keeps a replay file for each finding.
-//   - [ReadResults] merges such directories.
+//   - A [Store] checkpoints chunks in a directory and keeps a replay file for each finding.
+//   - [ReadResults] merges the results from several Store directories.
 //   - A [Session] runs, replays and shrinks a single simulation.
-//   - [Isolate] moves the client into worker processes, so that all of these survive its crashes and hangs.
+//   - [Isolate] moves the client into worker processes, so that sweeps and sessions survive client crashes and hangs.
 //
 // Package [ticketing/sim/tool/report] renders the results.
 //
-// [sim.Decide] determines whether a run fails. The ID of a failure is its property, followed by a symptom that tells
-// different failures of the property apart. A [Finding] is all failures with one ID. A known violation is one that
-// Spec.Known accepts, and fails no run. .github/CONTRIBUTING.md has the glossary.
+// [sim.Decide] determines whether a run fails. A failure ID consists of the violated property and a symptom, which
+// distinguishes different violations of the same property. A [Finding] groups all failures with the same ID. Violations
+// listed in Spec.Known are called known violations and do not fail a run. See .github/CONTRIBUTING.md for a glossary.
 //
-// A worker is a goroutine of a sweep, which takes a batch of seeds at a time. With [Isolate], each worker hands its
-// batches to a worker process.
+// A sweep runs on worker goroutines, each of which takes one batch of seeds at a time. With [Isolate], each worker
+// forwards its batches to a worker process.
 package sweep
 
 import (
@@ -31,58 +31,59 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// batchSeeds is the largest number of seeds that a worker takes at a time.
+// batchSeeds is the maximum number of seeds a worker takes at a time.
 const batchSeeds = 256
 
 const (
-	chunkBatches  = 16 // the size of the largest chunk, in batches: a few seconds of work
-	chunksPerSize = 8  // how many chunks of a size each shard gets before the size doubles; see chunkSeeds
+	chunkBatches  = 16 // maximum chunk size, in batches (a few seconds of work)
+	chunksPerSize = 8  // chunks per shard before the chunk size doubles; see chunkSeeds
 )
 
-// usualOps is about the mean number of lock operations in a run, if Spec.Ops does not set it.
+// usualOps is roughly the average number of lock operations per run when Spec.Ops is unset.
 const usualOps = 128
 
-// crashesMax is the number of runs that may crash or hang before a sweep gives up, because each can take seconds. The
-// same limit applies to the fuzzed runs of [Session.Replay].
+// crashesMax is the number of crashes or hangs after which a sweep gives up. It is low because each one can take
+// seconds. The same limit applies to fuzzed runs in [Session.Replay].
 const crashesMax = 5
 
 // Options configure a sweep. Seeds and Workers are required.
 type Options struct {
-	sim.Spec                     // what to run; it need not name the client, which is that of Adapter
+	sim.Spec                     // what to run; the client is filled in from Adapter
 	Seeds       Range            // seeds to run
 	Skip        Ranges           // seeds to leave out, usually because earlier sweeps ran them
-	Shard       Shard            // restricts the sweep to the chunks of one shard
+	Shard       Shard            // restricts the sweep to one shard's chunks
 	Workers     int              // number of concurrent simulations
-	FindingsMax int              // stop at this many findings, not counting the verdict Unknown; 0 means no limit
+	FindingsMax int              // stop at this many findings, excluding Unknown verdicts; 0 means no limit
 	Adapter     *adapter.Adapter // the client; nil means the core
 
-	// UntilFailure stops the sweep at the first run that fails, whatever its verdict. With one worker, that is the
-	// lowest failing seed, and no later seed runs.
+	// UntilFailure stops the sweep at the first failing run, regardless of its verdict. With a single worker, the sweep
+	// stops exactly at the lowest failing seed.
 	UntilFailure bool
 
-	// Chunk, if not nil, is called with each completed chunk, and at the end with any partial ones. If it returns an
-	// error, the sweep stops and does not call it again. The result still includes every seed that ran. Calls
-	// do not overlap.
+	// Chunk, if not nil, is called with each completed chunk, and with any partial chunks when the sweep ends. It is
+	// never called concurrently. If it returns an error, the sweep stops without calling it again, but the result still
+	// includes every seed that ran.
 	Chunk func(*Chunk) error
 
-	// Progress, if not nil, is called after each batch of seeds with the totals so far. It must not modify or keep
-	// them. Calls do not overlap.
+	// Progress, if not nil, is called with the running total after each batch. It must not modify or retain total. It
+	// is never called concurrently.
 	Progress func(total *Chunk)
 }
 
-// The errors with which [Run] stops before it has run all seeds.
+// Errors returned by [Run] when it stops early.
 var (
-	// ErrCrashesMax means that five runs have crashed or hung their worker process.
-	ErrCrashesMax = errors.New("too many runs crash or hang, so the sweep ended early")
-	// ErrFindingsMax means that the sweep reached Options.FindingsMax, or a failure with Options.UntilFailure.
-	ErrFindingsMax = errors.New("the sweep reached its limit of findings and ended early")
+	// ErrCrashesMax means that five runs crashed or hung.
+	ErrCrashesMax = errors.New("too many runs crashed or hung, so the sweep ended early")
+	// ErrFindingsMax means that the sweep reached Options.FindingsMax, or that a run failed with Options.UntilFailure
+	// set.
+	ErrFindingsMax = errors.New("the sweep reached its finding limit and ended early")
 )
 
-// Run runs a sweep until all seeds have run or ctx is done, and returns the sum of its chunks. Neither failing seeds
-// nor cancellation are errors.
+// Run runs a sweep until it runs out of seeds or ctx is done, and returns the sum of its chunks. Failing seeds and
+// cancellation are not reported as errors.
 //
-// Run returns an error if the Spec is invalid or a call of o.Chunk fails. It returns [ErrWorker], [ErrDriver],
-// [ErrCrashesMax] or [ErrFindingsMax] if it has left seeds out for that reason. The sum is valid even with an error.
+// Run returns an error if the Spec is invalid or o.Chunk fails. If it has to stop with seeds remaining, it returns
+// [ErrWorker], [ErrDriver], [ErrCrashesMax] or [ErrFindingsMax]. The sum is valid even if the error is non-nil.
 func Run(ctx context.Context, o Options) (*Chunk, error) {
 	session := NewSession(o.Adapter)
 	var err error
@@ -104,13 +105,13 @@ func Run(ctx context.Context, o Options) (*Chunk, error) {
 
 	var stopped error
 	if ctx.Err() == nil {
-		// A limit that only the last seeds have reached has not cut the sweep short, so it is no error.
+		// Reaching a limit is an error only if it prevented some seeds from running.
 		if seedsLeft := len(s.tasks) > 0 || s.nextTask() != nil; seedsLeft {
 			stopped = s.stopReason()
 		}
 	}
 
-	// Keep what the unfinished tasks have done, as partial chunks.
+	// Commit the results of unfinished tasks as partial chunks.
 	for _, t := range s.tasks {
 		for i := range t.done {
 			s.commit(&t.done[i])
@@ -119,41 +120,41 @@ func Run(ctx context.Context, o Options) (*Chunk, error) {
 	return &s.total, cmp.Or(s.commitErr, stopped)
 }
 
-// seedsPerBatch returns the size of a batch for a client that is slowdown times slower than the core, and for runs of
-// ops operations. An interrupted sweep waits for the batches in progress, so a slow client and long runs get smaller
-// ones.
+// seedsPerBatch returns the batch size, given the client's slowdown relative to the core and the number of operations
+// per run. Slow clients and long runs use smaller batches because an interrupted sweep must wait for the batches in
+// progress.
 func seedsPerBatch(slowdown, ops int) uint64 {
 	timesLonger := max(1, ops/usualOps)
 	return uint64(max(1, batchSeeds/slowdown/timesLonger))
 }
 
-// A scheduler splits a sweep into tasks, hands batches of them to the workers, and joins the results into chunks.
+// A scheduler splits a sweep into tasks, hands their seeds to workers in batches, and merges the results into chunks.
 type scheduler struct {
 	Options
 	batchSeeds uint64
 
-	// commitMu serializes the calls of Options.Chunk. It is separate from mu so that a slow disk blocks only the
-	// workers that have a chunk to commit.
+	// commitMu serializes calls to Options.Chunk. It is separate from mu so that a slow disk blocks only workers with a
+	// chunk to commit.
 	commitMu sync.Mutex
 
 	mu        sync.Mutex
 	remaining Range   // seeds that are not yet part of a task
 	tasks     []*task // unfinished tasks; only the last can have unassigned seeds
 	total     Chunk   // sum of the finished batches
-	crashes   int     // runs that have crashed a worker process
-	workerErr error   // first error of a worker
-	commitErr error   // first error of Options.Chunk; written under both mutexes
+	crashes   int     // number of runs that crashed or hung
+	workerErr error   // first error from any worker
+	commitErr error   // first error from Options.Chunk; written with both mutexes held
 }
 
-// A task is a stretch of consecutive seeds within a chunk. It is the whole chunk unless some seeds are skipped.
+// A task is a range of consecutive seeds within a chunk. It covers the whole chunk unless some seeds are skipped.
 type task struct {
 	size       uint64
-	unassigned Range   // seeds that no worker has taken yet
+	unassigned Range   // seeds not yet handed to a worker
 	done       []Chunk // results of the finished batches, sorted, with adjacent ones merged
 }
 
-// add records the result of a batch. Batches finish in any order, so it joins the result with those of the seeds just
-// before and after it, if they are there. A complete task thus has a single chunk.
+// add records a batch's result. Batches can finish out of order, so add merges results whose seed ranges are adjacent.
+// Once the task is complete, t.done holds a single chunk.
 func (t *task) add(c Chunk) {
 	t.done = append(t.done, c)
 	slices.SortFunc(t.done, func(a, b Chunk) int { return cmp.Compare(a.First, b.First) })
@@ -165,13 +166,13 @@ func (t *task) add(c Chunk) {
 	}
 }
 
-// work is the loop of a worker. It runs one batch after another until the sweep is over.
+// work is a worker's main loop. It runs batches until the sweep ends.
 func (s *scheduler) work(ctx context.Context) {
 	w := newBatchRunner(s.Adapter)
 	defer w.close()
 
 	var t *task
-	var seeds Range // what is left of the batch; a crash ends a batch early, and the next round runs the rest
+	var seeds Range // seeds left in the current batch; after a crash, the next iteration resumes with these
 	for ctx.Err() == nil {
 		if seeds.len() == 0 {
 			if t, seeds = s.take(); t == nil {
@@ -198,19 +199,19 @@ func (s *scheduler) work(ctx context.Context) {
 			}
 		}
 		if s.UntilFailure && sum.Failed() > 0 {
-			return // The batch has ended at the failure, and its other seeds must not run.
+			return // Do not run the seeds that follow the failure.
 		}
 	}
 }
 
-// recordError records the error of a worker, which stops the sweep.
+// recordError records a worker's error, which stops the sweep.
 func (s *scheduler) recordError(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.workerErr = cmp.Or(s.workerErr, err)
 }
 
-// recordCrash counts a run that has crashed or hung, and reports whether the sweep goes on.
+// recordCrash counts a crash or hang and reports whether the sweep should continue.
 func (s *scheduler) recordCrash() (goOn bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -218,7 +219,7 @@ func (s *scheduler) recordCrash() (goOn bool) {
 	return s.stopReason() == nil
 }
 
-// take assigns the next batch to a worker, and returns its task and its seeds. The task is nil when the sweep is over.
+// take claims the next batch and returns its task and seeds. It returns a nil task when the sweep is over.
 func (s *scheduler) take() (t *task, seeds Range) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -254,7 +255,7 @@ func (s *scheduler) nextTask() *task {
 		return s.tasks[n-1]
 	}
 
-	// Pass over the seeds that are to be skipped, and over the chunks of other shards.
+	// Advance past skipped seeds and chunks that belong to other shards.
 	for s.remaining.From < s.remaining.To {
 		first := s.remaining.From
 		offset := first - s.Seeds.From
@@ -272,12 +273,13 @@ func (s *scheduler) nextTask() *task {
 	return nil
 }
 
-// chunkSeeds returns the size of the chunk that lies offset seeds into the sweep. Chunks start with one seed and double
-// once every shard has had a few, so that a sweep of any length spreads evenly and has early checkpoints.
+// chunkSeeds returns the size of the chunk at the given seed offset within the sweep. The size starts at one seed and
+// doubles after every few chunks per shard, so that sweeps of any length spread evenly across shards and checkpoint
+// early.
 //
 // Each shard gets 16 chunks of 1 seed, then 8 of 2 seeds, 8 of 4 seeds and so on, up to chunkBatches batches. The size
-// doubles at an offset that is a multiple of the new size, so offset%size is the position within a chunk, and
-// offset/size counts through the chunks of one size.
+// always doubles at a multiple of the new size, so offset%size is the position within a chunk, and offset/size numbers
+// chunks of the same size consecutively.
 func (s *scheduler) chunkSeeds(offset uint64) uint64 {
 	seedsPerShard := offset / max(1, s.Shard.Count)
 	size := floorPowerOfTwo(max(1, seedsPerShard/chunksPerSize))
@@ -287,8 +289,8 @@ func (s *scheduler) chunkSeeds(offset uint64) uint64 {
 // floorPowerOfTwo returns the largest power of two that is at most n, which must be positive.
 func floorPowerOfTwo(n uint64) uint64 { return 1 << (bits.Len64(n) - 1) }
 
-// recordBatch adds the sum of the seeds from first on to their task t, and reports the progress. If that completes t,
-// it removes t from the unfinished tasks and returns true. The caller must then commit its chunk.
+// recordBatch adds the sum of a batch starting at seed first to t and reports progress. If the batch completes t,
+// recordBatch removes t from s.tasks and returns true, and the caller must commit the task's chunk.
 func (s *scheduler) recordBatch(t *task, first uint64, sum Sum) (complete bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

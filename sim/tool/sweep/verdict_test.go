@@ -26,7 +26,7 @@ func TestSweepWithoutEvidenceIsUnknown(t *testing.T) {
 	total, err := Run(t.Context(), Options{Spec: s, Seeds: Range{To: 5}, Workers: 1, Adapter: refusesAll})
 	require.NoError(t, err)
 	require.Zero(t, total.Failed())
-	want := Shortfall{sim.Unknown, s.Label() + ": no seed had anything to check for linearizability"}
+	want := Shortfall{sim.Unknown, s.Label() + ": no seed exercised the checks for linearizability"}
 	require.Equal(t, []Shortfall{want}, total.Shortfalls())
 
 	total.Checks = 0

@@ -45,7 +45,8 @@ func (s *search) truncate() {
 	}
 }
 
-// zeroByName zeroes all draws of one name at a time. One run can thus remove every delay, or every fault of a kind.
+// zeroByName tries zeroing all draws that share a name, one name at a time. A single attempt can remove every delay,
+// for example, or every fault of one kind.
 func (s *search) zeroByName() {
 	tried := map[string]bool{}
 	for i := s.scenarioLen(); i < len(s.draws) && !s.stopped(); i++ {
@@ -62,13 +63,14 @@ func (s *search) zeroByName() {
 			}
 		}
 		if s.try(draws) {
-			i = s.scenarioLen() - 1 // the draws have moved
+			i = s.scenarioLen() - 1 // Start over, because the indexes changed.
 		}
 	}
 }
 
-// thin zeroes half of the nonzero draws with the given name at a time, then a quarter, and so on down to one. It is for
-// a fault that strikes so often that a slow client's budget would end before spans got to single draws.
+// thin tries zeroing the nonzero draws with the given name in groups: half at a time, then a quarter, and so on down to
+// single draws. It targets faults injected so often that a slow client would run out of budget before the spans pass
+// reached individual draws.
 func (s *search) thin(name string) {
 	for size := (len(s.nonzero(name)) + 1) / 2; size > 0; size /= 2 {
 		for to := len(s.nonzero(name)); to > 0 && !s.stopped(); to = min(to-size, len(s.nonzero(name))) {
@@ -91,7 +93,7 @@ func (s *search) nonzero(name string) (indexes []int) {
 	return indexes
 }
 
-// spans applies change to spans of draws, halving the span size down to a single draw. It works backwards because later
+// spans applies change to spans of draws, halving the span size down to a single draw. It works backward because later
 // draws depend on earlier ones.
 func (s *search) spans(change func(draws []choice.Draw, from, to int) []choice.Draw) {
 	for size := max(1, (len(s.draws)-s.scenarioLen())/2); size > 0; size /= 2 {
@@ -134,7 +136,7 @@ func (s *search) mutate() {
 			}
 		}
 		if s.try(draws) {
-			tries = -1 // progress renews the budget
+			tries = -1 // Reset the count after an improvement.
 		}
 	}
 }

@@ -1,10 +1,17 @@
 // Package shrink minimizes the recorded draws of a failing simulation.
 //
-// It edits the recording and replays it, or runs a similar scenario at random, and records the draws that the run
-// actually made. It keeps the new recording if the run fails, has neither more steps than the original nor a kind of
-// fault that the original lacks, and is smaller than the best so far. A run with an honest server is smaller than one
-// without. Runs are then ordered by their kinds of faults, their steps, the number of nonzero draws, the sum of their
-// values, and the number of draws. That order is well-founded, so shrinking terminates. The result is a local minimum.
+// The shrinker generates candidates by editing and replaying the recording, or by running a similar scenario with fresh
+// random draws. It records the draws each candidate actually makes. A candidate is kept if it fails, is no longer than
+// the original, introduces no new kind of fault, and is smaller than the best run so far. Runs are compared by:
+//
+//  1. whether they contain Byzantine server faults;
+//  2. the number of fault kinds;
+//  3. the number of steps;
+//  4. the number of nonzero draws;
+//  5. the sum of the drawn values;
+//  6. the number of draws.
+//
+// This order is well-founded, so shrinking terminates. The result is a local minimum.
 package shrink
 
 import (
@@ -23,30 +30,30 @@ type Run func(src choice.Source, stepsMax int64) Outcome
 // An Outcome is the result of a [Run].
 type Outcome struct {
 	Fails  bool
-	Step   int64     // the step of the failure
-	Steps  int64     // all steps, which may be more
-	Faults fault.Set // the kinds that were injected
+	Step   int64     // step at which the failure occurred
+	Steps  int64     // total steps; may exceed Step
+	Faults fault.Set // kinds of faults injected
 
-	// Late says that the run went on after its failure, which shows only in the history at the end.
+	// Late is set if the run continued past its failure, which was detected only when the final history was checked.
 	Late bool
 }
 
-// within reports whether the run is no longer than the original, fails no later, and has no other kind of fault.
+// within reports whether the run is no longer than the original, fails no later, and introduces no new kind of fault.
 func (o *Outcome) within(original *Outcome) bool {
 	return o.Steps <= original.Steps && o.Step <= original.Step && o.Faults.Within(&original.Faults)
 }
 
 // Options limits the effort spent on shrinking.
 type Options struct {
-	Steps      int64 // budget of steps over all runs; 0 means unlimited
-	StartSteps int64 // charged to the budget for each run, besides its steps
+	Steps      int64 // total step budget across all runs; 0 means unlimited
+	StartSteps int64 // setup cost charged to the budget for each run
 
-	// Confirm, if not nil, is asked whether a recording really fails before that becomes the best one. It is for a Run
-	// that saves time in a way that can spoil its result. Its steps are not charged to the budget.
+	// Confirm, if not nil, is called to verify that a recording really fails before it becomes the new best. Set it if
+	// Run takes shortcuts that can cause spurious failures. Its steps are not charged to the budget.
 	Confirm func(draws []choice.Draw) bool
 
-	// Progress, if not nil, is called between runs with the steps spent and with the best recording, if that has
-	// changed since the last call. It stops the search by returning false.
+	// Progress, if not nil, is called between runs with the number of steps used so far. improved is the best
+	// recording, or nil if it is unchanged since the last call. Returning false stops the search.
 	Progress func(steps int64, improved []choice.Draw) bool
 }
 
@@ -86,13 +93,13 @@ type search struct {
 	Options
 	simulate  Run
 	steps     int64    // total over all runs
-	cancelled bool     // Progress has returned false
-	first     Outcome  // of the original run
-	original  []string // its activeNames
+	cancelled bool     // Progress returned false
+	first     Outcome  // outcome of the original run
+	original  []string // activeNames of the original run
 
 	draws []choice.Draw // the smallest failing recording so far
-	best  size          // the size of that recording
-	late  bool          // its Outcome.Late
+	best  size          // size of the best run
+	late  bool          // Outcome.Late of the best run
 
 	candidate []choice.Draw // scratch space for edits
 	replay    choice.Replay
@@ -102,7 +109,7 @@ type search struct {
 
 // size is the measure that shrinking minimizes. Its fields are compared in order.
 type size struct {
-	byzantine int // 1 if a fault is of that group
+	byzantine int // 1 if any Byzantine fault was injected
 	kinds     int
 	steps     int64
 	nonzero   int // number of nonzero draws
@@ -142,21 +149,21 @@ func (s *search) stopped() bool { return s.cancelled || s.Steps > 0 && s.steps >
 // try replays an edited recording and reports whether it became the new best.
 func (s *search) try(draws []choice.Draw) bool {
 	before := s.best
-	s.steps += int64(len(draws) / 64) // an edit copies the recording, even if its run ends at once
+	s.steps += int64(len(draws) / 64) // Charge for copying the recording, even if the run ends immediately.
 	s.replay.Reset(draws)
 	s.consider(&s.replay, s.best.steps)
 	return s.best != before
 }
 
-// consider executes one simulation, and keeps its recording if it is the smallest failure so far. It reports whether
-// the run fails with no worse faults than the best one.
+// consider runs one simulation and keeps its recording if it is the smallest failure so far. It reports whether the run
+// failed and its faults are no worse than the best run's.
 func (s *search) consider(src choice.Source, stepsMax int64) bool {
 	if s.stopped() {
 		return false
 	}
 	stepsMax = min(stepsMax, s.first.Steps)
 	o := s.run(src, stepsMax)
-	if o.Fails && o.Steps > stepsMax && o.Late { // without further draws, the workload comes to an end
+	if o.Fails && o.Steps > stepsMax && o.Late { // Rerun with only these draws, which lets the workload finish.
 		s.candidate = append(s.candidate[:0], s.record.Draws...)
 		s.replay.Reset(s.candidate)
 		o = s.run(&s.replay, unlimited)
@@ -184,7 +191,7 @@ func (s *search) run(src choice.Source, stepsMax int64) Outcome {
 	return o
 }
 
-// keep makes the latest run the best one.
+// keep saves the latest run as the new best.
 func (s *search) keep(o Outcome) {
 	s.draws = append(s.draws[:0], s.record.Draws...)
 	s.best = sizeOf(o, s.draws)

@@ -6,12 +6,14 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// longRun is the number of steps beyond which an edit of the recording amounts to a new random run.
+// longRun is the run length, in steps, beyond which editing a recording effectively produces a new random run.
 const longRun = 200
 
-// walk is a random walk over scenarios, with a new random run in each. It finds the failures that no small edit would
-// reach. It moves on whenever a run fails about as soon as the best one, which was lucky, so that what the failure does
-// not need fades away. It ends after so many runs without progress, or when it has used most of the remaining budget.
+// walk performs a random walk over scenarios, trying a fresh random run in each, to find failures that small edits
+// cannot reach. It moves to a new scenario whenever a run there fails nearly as early as the best run, which is usually
+// a lucky outlier. Over time, this drops the settings the failure does not need.
+//
+// The walk ends after the given number of attempts without progress, or once it uses most of the remaining budget.
 func (s *search) walk(tries int) {
 	end := int64(unlimited)
 	if s.Steps > 0 {
@@ -27,8 +29,8 @@ func (s *search) walk(tries int) {
 		src.boost = 1 << (2 * s.below(3))
 		src.names = s.nextNames(src.names[:0], active)
 
-		// Fewer faults are worth more steps. Most failures of a long run can also come much sooner, which is cheaper to
-		// try.
+		// Allow more steps for a candidate with fewer faults. For long runs, randomly lower the limit: most failures
+		// can also occur much earlier, and short runs are cheaper to try.
 		stepsMax := s.best.steps * 3 / 2
 		if len(src.names) < len(active) && s.best.kinds > 0 {
 			stepsMax = 4*s.best.steps + 50
@@ -47,8 +49,9 @@ func (s *search) walk(tries int) {
 	}
 }
 
-// nextPrefix returns the draws with which the next run of a walk starts. Usually they are a neighbor of the scenario
-// here. It mostly lowers draws, but raises some, because another size or timeout may show the failure sooner.
+// nextPrefix returns the initial draws for the walk's next run, usually a slight mutation of the current scenario.
+// Mutations mostly lower values but occasionally raise them, because a different size or timeout may trigger the
+// failure sooner.
 func (s *search) nextPrefix(here []choice.Draw) []choice.Draw {
 	if rest := len(s.draws) - s.scenarioLen(); s.best.steps <= longRun && s.below(4) == 0 {
 		return s.edit()[:s.scenarioLen()+s.below(rest+1)]
@@ -57,7 +60,7 @@ func (s *search) nextPrefix(here []choice.Draw) []choice.Draw {
 	s.candidate = append(s.candidate[:0], here...)
 	oneIn := 4 << s.below(5)
 	for i := range s.candidate {
-		// A scenario draws its sizes first, and they matter most.
+		// Favor the earliest draws, which set the scenario's sizes and matter most.
 		if d := &s.candidate[i]; d.Value > 0 && s.below(min(oneIn, 3+i/2)) == 0 {
 			d.Value = s.below(2) * s.below(d.Value)
 		} else if s.below(4*oneIn) == 0 {
@@ -67,14 +70,15 @@ func (s *search) nextPrefix(here []choice.Draw) []choice.Draw {
 	return s.candidate
 }
 
-// nextNames appends the names of the draws that may be nonzero in the next run of a walk. active has those of the best.
+// nextNames appends the names of the draws that may be nonzero in the walk's next run. active lists the names that are
+// nonzero in the best run.
 func (s *search) nextNames(names, active []string) []string {
 	switch s.below(8) {
 	case 0, 1, 2:
 		return append(names, active...)
-	case 3, 4: // what happened last is the likeliest cause
+	case 3, 4: // The most recent events are the likeliest cause.
 		return append(names, active[:s.below(len(active)+1)]...)
-	case 5: // another fault of the original may do alone
+	case 5: // A different fault from the original run may be enough on its own.
 		active = s.original
 	}
 
@@ -87,7 +91,7 @@ func (s *search) nextNames(names, active []string) []string {
 	return names
 }
 
-// activeNames returns the names of the draws that are nonzero somewhere after the scenario, the most recent first.
+// activeNames returns the distinct names of the nonzero draws that follow the scenario draws, most recent first.
 func activeNames(draws []choice.Draw) (names []string) {
 	for _, d := range slices.Backward(draws[choice.ScenarioDraws(draws):]) {
 		if d.Value != 0 && !slices.Contains(names, d.Name) {
@@ -97,8 +101,8 @@ func activeNames(draws []choice.Draw) (names []string) {
 	return names
 }
 
-// filtered is a [choice.Branch] that changes the probabilities of faults and other chance events, whatever the scenario
-// says: it multiplies those with certain names, and turns off the rest.
+// filtered is a [choice.Branch] that overrides the scenario's probabilities for faults and other random events. It
+// multiplies the probability by boost for events listed in names and disables all others.
 type filtered struct {
 	choice.Branch
 	names []string

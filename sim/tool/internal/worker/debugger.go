@@ -5,13 +5,13 @@ import (
 	"sync"
 )
 
-// debuggerEnv overrides what the operating system says about a debugger: 0 means that there is none, and any other
-// value that there is one.
+// debuggerEnv is the environment variable that overrides debugger detection. 0 means no debugger is attached; any other
+// value means one is.
 const debuggerEnv = "TICKETING_DEBUGGER"
 
-// Debugged reports whether this process was started by a debugger. It asks the operating system, which cannot tell a
-// debugger from another tracer, such as strace. On systems other than Linux, macOS and Windows it reports false. The
-// environment variable TICKETING_DEBUGGER, set to 1 or 0, corrects both.
+// Debugged reports whether this process was started by a debugger or another tracer, such as strace. Detection works on
+// Linux, macOS and Windows; elsewhere the result is false. Set the environment variable TICKETING_DEBUGGER to 1 or 0 to
+// override it.
 func Debugged() bool { return debugged() }
 
 var debugged = sync.OnceValue(func() bool {

@@ -2,5 +2,5 @@
 
 package worker
 
-// hasTracer reports false, because this system is not asked.
+// hasTracer always returns false, because debugger detection is not implemented on this system.
 func hasTracer() bool { return false }

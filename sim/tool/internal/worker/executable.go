@@ -9,9 +9,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// ExecutableHash returns a hash of the executable of this process, or 0 if that cannot be read.
+// ExecutableHash returns a hash of the current executable, or 0 if the file cannot be read.
 //
-// Outside Linux, it is that of the file at the time of the first call, so make that call early.
+// Call it early: on systems other than Linux, it hashes whichever file is at the executable's path on the first call.
 var ExecutableHash = sync.OnceValue(func() uint64 {
 	name, err := executable()
 	if err != nil {
@@ -30,8 +30,8 @@ var ExecutableHash = sync.OnceValue(func() uint64 {
 	return h.Sum64()
 })
 
-// Identity returns a value that differs between a parent and its worker process if the executable was replaced between
-// their starts. That cannot happen on Linux, which is spared the hash: it would double the cost of starting a process.
+// Identity returns a value that a parent and its worker process compare to verify that they run the same executable. On
+// Linux they always do, so Identity skips the hash, which would double the process startup cost.
 func Identity() uint64 {
 	if runtime.GOOS == "linux" {
 		return 0
@@ -39,10 +39,10 @@ func Identity() uint64 {
 	return ExecutableHash()
 }
 
-// executable returns a path of the executable of this process.
+// executable returns a path to the current executable.
 func executable() (string, error) {
 	if runtime.GOOS == "linux" {
-		return "/proc/self/exe", nil // This is the running code, even if the file has been rebuilt meanwhile.
+		return "/proc/self/exe", nil // Refers to the running binary even after a rebuild.
 	}
 	return os.Executable()
 }

@@ -14,44 +14,45 @@ import (
 	"ticketing/sim/tool/explore"
 )
 
-// This file runs a search of the model checker in a worker process. Package explore calls the goroutines of a search
-// workers too. Here they are called searchers, and Options.Workers is their number.
+// This file runs the model checker in a worker process. To avoid confusion with worker processes, the goroutines that
+// package explore calls workers (see Options.Workers) are called searchers here.
 //
-// The first searcher calls Options.Stop every thousand steps or so, and each such call is a poll. A search with a
-// single searcher takes the same steps every time, so the number of polls says how far it has come.
+// The first searcher polls Options.Stop about every thousand steps. With a single searcher the search is deterministic,
+// so the poll count identifies a position in the search.
 
-// An exploreJob is a call of Runner.Explore.
+// An exploreJob holds the arguments to Runner.Explore.
 type exploreJob struct {
 	Scope   sim.Spec
-	Options explore.Options // Its callbacks are not transmitted.
+	Options explore.Options // callbacks are not transmitted
 
-	// TraceFrom is the number of polls after which the job is traced. The worker then sends every crossing at once and,
-	// before each call of the client, the path that has led to it.
+	// TraceFrom is the poll count at which tracing starts. From then on, the worker immediately reports whenever
+	// control enters or leaves the client, and sends the current path before each call into the client.
 	TraceFrom int
 }
 
-// neverTraced is a value of exploreJob.TraceFrom that no search reaches.
+// neverTraced is the exploreJob.TraceFrom value that disables tracing.
 const neverTraced = math.MaxInt
 
-// Explore model-checks the client of r on a scope, as [explore.Run] does. It ignores Options.Watch.
+// Explore model-checks r's client on a scope, like [explore.Run]. It ignores Options.Watch.
 //
-// If the search crashes or hangs its worker process, the report has that as its violation, with the path that leads to
-// it. The only other number that survives is that of the states. The same goes for a search that ends at
-// [explore.LimitMemory]. An error may wrap [ErrProcess].
+// If the worker process crashes or hangs, Explore reports a violation along with the path that led to it. In that case,
+// or if the search hits [explore.LimitMemory], the state count is the only statistic available. The returned error may
+// wrap [ErrProcess].
 func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, error) {
 	o.Watch = nil
 	if r.process == nil {
 		return explore.Run(r.Adapter, scope, o)
 	}
-	// A search raises the limits of the worker process on threads and memory, so later jobs need a new process.
+	// A search raises the worker's thread and memory limits, so later jobs need a new process.
 	defer r.process.stop()
 
 	o.Workers = cmp.Or(o.Workers, runtime.GOMAXPROCS(0))
 	j := exploreJob{Scope: scope, Options: o, TraceFrom: neverTraced}
 	end, err := r.runSearch(j)
 
-	// The path to a crash can be found only by repeating the search, and only a search with a single searcher repeats
-	// itself. Tracing all of it would be slow, so first count the polls until it crashes, and then trace it from there.
+	// To find the path to a crash, repeat the search with a single searcher, which makes it deterministic. Tracing the
+	// whole search would be slow, so first count the polls before the crash, then run again and trace from the last
+	// poll.
 	if end.crash != nil && o.Workers > 1 {
 		parallelCrash := end.crash
 		j.Options.Workers = 1
@@ -72,14 +73,13 @@ func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, err
 	return end.Report, err
 }
 
-// reportIfUnrepeated makes c, the crash of a search with several searchers, the violation of report if a single
-// searcher has since completed the same search and found nothing. report is the result of that second search.
+// reportIfUnrepeated handles a crash c that occurred only in a parallel search. If report, the result of the sequential
+// rerun, covers every state without a violation, it records c as the violation.
 func reportIfUnrepeated(report *explore.Report, c *crash) {
 	if !report.Exhausted() {
 		return
 	}
-	// What looked like a hang may have been the load of the other searchers, and they need memory too. Any other crash
-	// was real.
+	// Ignore hangs and failed allocations, which may just reflect the other searchers' CPU and memory use.
 	if c.hang || c.isMemoryRefused() {
 		return
 	}
@@ -87,37 +87,37 @@ func reportIfUnrepeated(report *explore.Report, c *crash) {
 	report.Violation = &explore.Violation{Failure: f, Verdict: sim.Violation}
 }
 
-// A searchEnd is how an exploreJob has ended, and how far it had come.
+// A searchEnd describes how an exploreJob ended and how far it got.
 type searchEnd struct {
 	outcome
 	lastPoll poll
 
-	// These are set only if the job was traced when it ended.
-	inClient bool          // code of the client was running
-	path     []choice.Draw // the draws that led to the latest call of the client
+	// These fields are set only if tracing was active when the job ended.
+	inClient bool          // client code was running
+	path     []choice.Draw // the draws leading to the last call into the client
 }
 
-// isOutOfMemory reports whether the search has ended because its states have used up the memory. traced says whether
-// the job was to be traced.
+// isOutOfMemory reports whether the search ended because the visited states exhausted memory. traced indicates whether
+// the job requested tracing.
 func (e *searchEnd) isOutOfMemory(traced bool) bool {
 	switch {
 	case e.crash == nil || !e.crash.isMemoryRefused():
 		return e.killed
-	case traced: // A client that asks for more than the machine has, all at once, gets the same error.
+	case traced: // A single huge allocation in the client produces the same error.
 		return !e.inClient
 	}
-	// A small search is repeated and traced like any other that crashes. A large one would take long to repeat, and its
-	// states are reason enough.
+	// In a large search, the states alone explain the failure and a rerun would be slow. A small search is rerun with
+	// tracing, as for any other crash.
 	return stateBytesMax*uint64(e.lastPoll.States) > stepHeapMax
 }
 
-// crashReport returns the report of a traced search that has crashed.
+// crashReport returns the report for a traced search that crashed.
 func (e *searchEnd) crashReport() explore.Report {
 	var res sim.Result
 	if e.crash.hang && !e.inClient && !e.crash.simulatorTimeout {
-		// The watchdog has ended the process between two calls of the client, for the size of the heap. That limit
-		// grows with the states of the search, so the excess is taken to be the client's: it can leak a little in each
-		// step, and the heap then passes the limit at any moment. The stack of that moment says nothing.
+		// The heap limit was exceeded while simulator code was running. Blame the client anyway: the limit already
+		// allows for the visited states, and a client that leaks a little in each step can cause it to be crossed at
+		// any time. Omit the stack, which would be unrelated to the leak.
 		leak := crash{hang: true, reason: "the search runs out of memory"}
 		leak.setFailure(&res, blameClient)
 	} else {
@@ -130,8 +130,8 @@ func (e *searchEnd) crashReport() explore.Report {
 	return explore.Report{States: uint64(e.lastPoll.States), Limit: explore.LimitNone, Violation: v}
 }
 
-// runSearch has the worker process run j once, and follows its progress. It passes each poll on to j.Options.Stop, and
-// interrupts the search if that returns true.
+// runSearch runs j once in the worker process and tracks its progress. It forwards each poll to j.Options.Stop and
+// interrupts the search if Stop returns true.
 func (r *Runner) runSearch(j exploreJob) (end searchEnd, err error) {
 	end.outcome, err = r.process.do(job{Explore: &j}, func(m *message) bool {
 		switch {
@@ -155,26 +155,25 @@ func (r *Runner) runSearch(j exploreJob) (end searchEnd, err error) {
 	return end, err
 }
 
-// interruptSearch asks the worker process to end its search at the next poll, and to reply with the report so far. The
-// arrival of any job does that, so it sends an empty one.
+// interruptSearch asks the worker process to stop searching at the next poll and reply with a partial report. Any
+// incoming job interrupts a search, so it sends an empty one.
 func (r *Runner) interruptSearch() {
-	_ = r.process.jobs.Encode(job{}) // If the process has ended, process.do notices when it reads the next message.
+	_ = r.process.jobs.Encode(job{}) // If the process died, process.do will detect it on the next read.
 }
 
-// stateBytesMax is the heap that a search may need for each state, garbage included.
+// stateBytesMax is a search's heap allowance per state, including garbage.
 const stateBytesMax = 32
 
-// explore runs the search j inside the worker process, until it is complete or another job interrupts it.
+// explore runs search j inside the worker process until it finishes or another job interrupts it.
 //
-// Options.Watch reports only the first searcher to the watchdog, and that is enough to find a hang in any of them.
-// Suppose that another searcher hangs in a step from the state S. Then S is never finished, and neither is any state on
-// the path to S, because a state is finished only after all its successors. A searcher does not wait for an unfinished
-// state, but enters it and takes its steps itself. So the first searcher cannot complete the search without coming to S
-// and taking the same step. It hangs there too, and the watchdog sees that. If the first searcher stops earlier, at a
-// violation or a limit, it waits for the others, and the watchdog limits that wait.
+// The watchdog monitors only the first searcher, but still detects a hang in any of them. Suppose another searcher
+// hangs in a step from state S. A state finishes only after all of its successors, so S and its ancestors never finish.
+// Searchers enter unfinished states rather than wait for them, so the first searcher eventually reaches S, takes the
+// same step and hangs too. If a violation or limit stops it before then, it waits for the other searchers, and the
+// watchdog times out that wait.
 func (s *server) explore(j *exploreJob) (r reply) {
-	// ServeIfWorker has tuned the runtime for one simulation at a time with a small heap. A search needs a thread for
-	// each searcher, and its visited set can outgrow any fixed limit, so garbage must stay a small part of the heap.
+	// Undo ServeIfWorker's tuning, which assumes one simulation at a time and a small heap. A search needs a thread per
+	// searcher, and its visited set can outgrow any fixed limit, so garbage must remain a small fraction of the heap.
 	runtime.GOMAXPROCS(j.Options.Workers)
 	debug.SetMemoryLimit(math.MaxInt64)
 	debug.SetGCPercent(50)
@@ -195,7 +194,7 @@ func (s *server) explore(j *exploreJob) (r reply) {
 	}
 	j.Options.Watch = func(inClient bool, path func() []choice.Draw) {
 		if s.traced && inClient {
-			s.send(message{Path: path()}) // The crossing that follows flushes it.
+			s.send(message{Path: path()}) // Flushed by reportCrossing below.
 		}
 		s.reportCrossing(inClient)
 	}

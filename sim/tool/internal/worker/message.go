@@ -8,7 +8,7 @@ import (
 	"ticketing/sim/tool/replay"
 )
 
-// A job is a request to a worker process. At most one field is set. The empty job only interrupts a search.
+// A job is a request to a worker process. At most one field is set. An empty job interrupts a running search.
 type job struct {
 	Batch   Batch
 	Run     *runJob
@@ -16,76 +16,76 @@ type job struct {
 	Explore *exploreJob
 }
 
-// A runJob is a call of Runner.Run. The source of draws and the callbacks of its Config stay in the parent, so the
-// worker sends back what they have to see.
+// A runJob holds the arguments to Runner.Run. The Config's source and callbacks stay in the parent, so the worker
+// forwards calls to them as messages.
 type runJob struct {
 	Seed   uint64
-	Config sim.Config       // Its source and its callbacks are not transmitted.
-	Source *choice.Snapshot // a copy of Config.Source, or nil for the draws of Seed
+	Config sim.Config       // the source and callbacks are not transmitted
+	Source *choice.Snapshot // a copy of Config.Source, or nil to draw from Seed
 
-	SendHeader bool // the parent has a Config.Start, which gets the header of the trace
-	SendEvents bool // the parent has a Config.Event
-	SendDraws  bool // the parent's Config.Source has to make the same draws as the copy
+	SendHeader bool // forward the trace header to the parent's Config.Start
+	SendEvents bool // forward events to the parent's Config.Event
+	SendDraws  bool // mirror draws on the parent's Config.Source
 
-	// Traced makes the worker send the start of every step and every crossing, and buffer no message. That is slow, but
-	// the messages are then complete up to a crash.
+	// Traced makes the worker report the start of every step and every transfer of control to or from the client. It
+	// also disables buffering, which is slow but ensures that no messages are lost in a crash.
 	Traced bool
-	// Shown is like Traced without the crossings. What the worker prints then arrives in its place among the events.
+	// Shown disables buffering and reports each step, so that printed output is correctly interleaved with events.
 	Shown bool
 
-	print func(line string) // if not nil, gets what the worker prints during the job; it stays in the parent
+	print func(line string) // if not nil, receives the job's printed output; not transmitted
 }
 
-// A shrinkJob holds the arguments of Runner.Shrink.
+// A shrinkJob holds the arguments to Runner.Shrink.
 type shrinkJob struct {
 	File   *replay.File
 	Budget int64
 }
 
-// A message comes from a worker process. At most one field besides Index is set.
+// A message is sent from a worker process to its parent. At most one field besides Index is set.
 type message struct {
-	// Index numbers the messages of a runJob that the parent's source or callbacks have to see, from 1. It is 0 in all
-	// others. If the run starts again after a crash, the parent skips the numbers that it has already passed on.
+	// Index is a sequence number, starting at 1, for messages destined for the parent's source or callbacks. It is 0
+	// for all other messages. The parent uses it to skip duplicates when a run restarts after a crash.
 	Index int
 
-	Reply *reply // ends a job; a new process sends one to say that it is ready
+	Reply *reply // completes a job; also sent at startup to signal readiness
 
-	Header   *trace.Header // the argument of Config.Start
-	Event    *trace.Event  // the argument of Config.Event
+	Header   *trace.Header // argument to Config.Start
+	Event    *trace.Event  // argument to Config.Event
 	Draw     *draw
 	Crossing *crossing
 	Step     *stepStart
 	Progress *Shrinking
 	Poll     *poll
-	Path     []choice.Draw // the draws that have led a traced search to the call of the client that comes next
+	Path     []choice.Draw // in a traced search, the draws leading to the next call into the client
 }
 
 // A reply is the result of a job.
 type reply struct {
-	Sum        any // what Batch.Run has returned
+	Sum        any // the result of Batch.Run
 	Result     sim.Result
 	Report     explore.Report
-	Executable uint64 // in the first reply of a process, its [Identity]
-	Err        string // why an exploreJob is invalid
+	Executable uint64 // the worker's [Identity]; set only in its first reply
+	Err        string // error message if an exploreJob is invalid
 }
 
 type (
-	// A draw holds the arguments of a call of choice.Source.Choose. The value that was drawn is not sent, because the
-	// parent's source arrives at the same one.
+	// A draw holds the arguments to choice.Source.Choose. The result is not sent, because the parent's source computes
+	// the same value.
 	draw struct {
 		Label choice.Label
 		N     int
 	}
-	// A crossing says that control passes from the simulator to the client, or back.
+	// A crossing marks a transfer of control from the simulator to the client or back.
 	crossing struct{ InClient bool }
-	// A stepStart says that a step of the simulation begins.
+	// A stepStart marks the start of a simulation step.
 	stepStart struct {
 		Step int64
 		At   trace.Time
 	}
-	// A poll is the periodic report of a search.
+	// A poll is a periodic progress report from a search.
 	poll struct {
-		States int // found so far
-		Count  int // the polls so far, including this one; see exploreJob.TraceFrom
+		States int // states found so far
+		Count  int // number of polls so far, including this one; see exploreJob.TraceFrom
 	}
 )

@@ -10,29 +10,29 @@ import (
 	"strings"
 )
 
-// The stdout and the stderr of a worker process are one pipe. It carries the worker's messages and whatever any code in
-// the process prints, by whichever means, in the order in which they were written. The messages form a gob stream,
-// which is cut into lines of base64 that start with linePrefix. Everything else is printed text.
+// A worker process's stdout and stderr share one pipe, which keeps protocol messages and any other output in the order
+// they were written. The messages form a gob stream, split into base64 lines that start with linePrefix. Everything
+// else is ordinary printed text.
 const (
 	linePrefix = "\x00worker:"
 
-	// lineBytesMax is the size up to which POSIX makes a write to a pipe atomic. So a print of another goroutine, or
-	// the report of a crash, never lands inside a line.
+	// lineBytesMax is the largest pipe write that POSIX guarantees to be atomic. Staying within it keeps crash reports
+	// and output from other goroutines from landing in the middle of a line.
 	lineBytesMax    = 512
 	payloadBytesMax = (lineBytesMax - len(linePrefix) - len("\n")) / 4 * 3
 
-	// endLine is a line without a payload. The parent writes it to the pipe when the process has ended.
+	// endLine is a line with no payload. The parent writes it to the pipe after the process exits.
 	endLine = linePrefix + "\n"
 
-	bufferBytesMax = 64 << 10 // a sender that has this much flushes it
-	textBytesMax   = 64 << 10 // a printed line that is longer may be split
+	bufferBytesMax = 64 << 10 // a sender flushes its buffer at this size
+	textBytesMax   = 64 << 10 // printed lines longer than this may be split
 
-	// crashReportMax is how much of the end of the printed text is searched for the report of a crash. It is enough for
-	// a dump of the stacks.
+	// crashReportMax is the number of trailing output bytes searched for a crash report. It is large enough for a stack
+	// dump.
 	crashReportMax = 128 << 10
 )
 
-// A sender encodes the messages of a worker process, and writes them as lines.
+// A sender encodes a worker process's messages and writes them as lines.
 type sender struct {
 	out     io.Writer
 	pending bytes.Buffer
@@ -45,7 +45,7 @@ func newSender(out io.Writer) *sender {
 	return s
 }
 
-// send adds m to the buffer, and writes the buffer only if it is full. A crash loses what has not been written.
+// send buffers m and flushes the buffer if it is full. Buffered messages are lost in a crash.
 func (s *sender) send(m message) {
 	s.encode(m)
 	if s.pending.Len() >= bufferBytesMax {
@@ -53,7 +53,7 @@ func (s *sender) send(m message) {
 	}
 }
 
-// sendNow writes m at once, after all that is buffered.
+// sendNow is like send, but flushes immediately.
 func (s *sender) sendNow(m message) {
 	s.encode(m)
 	s.flush()
@@ -61,29 +61,29 @@ func (s *sender) sendNow(m message) {
 
 func (s *sender) encode(m message) {
 	if err := s.encoder.Encode(m); err != nil {
-		panic(err) // Every message has an encoding.
+		panic(err) // Encoding a message cannot fail.
 	}
 }
 
 func (s *sender) flush() {
 	for payload := range slices.Chunk(s.pending.Bytes(), payloadBytesMax) {
 		line := base64.StdEncoding.AppendEncode([]byte(linePrefix), payload)
-		_, _ = s.out.Write(append(line, '\n')) // If the parent is gone, readJobs ends the process.
+		_, _ = s.out.Write(append(line, '\n')) // If the parent is gone, readJobs exits the process.
 	}
 	s.pending.Reset()
 }
 
-// A receiver reads the pipe of a worker process. It yields the gob stream, and sets the printed text aside.
+// A receiver reads a worker process's pipe, separating the gob stream from printed text.
 type receiver struct {
 	lines   *bufio.Scanner
-	payload []byte // what Read has not yet returned of the latest line
+	payload []byte // unread remainder of the current line
 	ended   bool   // endLine has been read
 
-	// print, if not nil, gets each printed line, before Read returns any of the message that follows it.
+	// print, if not nil, is called with each printed line before Read returns any part of the next message.
 	print func(line string)
-	// held is the text since the latest message. It may turn out to be the report of a crash, which is no print.
+	// held is the text received since the last message. It is withheld from print because it may be a crash report.
 	held []byte
-	// recent is the end of all text, in which the report of a crash can be found even if a message has followed it.
+	// recent is the tail of all text received. Unlike held, it retains a crash report even if a message follows it.
 	recent []byte
 }
 
@@ -94,8 +94,8 @@ func newReceiver(pipe io.Reader) *receiver {
 	return r
 }
 
-// splitLines is a [bufio.SplitFunc] for lines with their newlines. It splits a line that is too long, but never within
-// a message, which can follow text that has no newline.
+// splitLines is a [bufio.SplitFunc] that returns lines including their newlines. It breaks up overlong lines, but never
+// in the middle of a message, which may share a line with unterminated text.
 func splitLines(data []byte, _ bool) (advance int, line []byte, err error) {
 	n := bytes.IndexByte(data, '\n') + 1
 	if n == 0 && len(data) >= textBytesMax+lineBytesMax {
@@ -107,7 +107,7 @@ func splitLines(data []byte, _ bool) (advance int, line []byte, err error) {
 	return n, data[:n], nil
 }
 
-// Read implements io.Reader. It returns io.EOF once the process has ended.
+// Read implements io.Reader. It returns io.EOF after the process exits.
 func (r *receiver) Read(p []byte) (n int, err error) {
 	for len(r.payload) == 0 {
 		if r.ended || !r.lines.Scan() {
@@ -119,7 +119,7 @@ func (r *receiver) Read(p []byte) (n int, err error) {
 			continue
 		}
 
-		if r.payload, err = base64.StdEncoding.AppendDecode(nil, encoded); err != nil { // It ignores the newline.
+		if r.payload, err = base64.StdEncoding.AppendDecode(nil, encoded); err != nil { // Newlines are ignored.
 			return 0, err
 		}
 		r.ended = len(r.payload) == 0
@@ -132,7 +132,7 @@ func (r *receiver) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// hold adds text to what is held. If that gets too much, it releases what is too old to be the report of a crash.
+// hold buffers text. If the buffer grows too large, hold releases text that is too old to be part of a crash report.
 func (r *receiver) hold(text []byte) {
 	r.recent = append(r.recent, text...)
 	r.recent = r.recent[max(0, len(r.recent)-crashReportMax):]
@@ -149,7 +149,7 @@ func (r *receiver) hold(text []byte) {
 	r.release(n)
 }
 
-// release passes the first n bytes that are held to r.print.
+// release removes the first n bytes from r.held and passes them to r.print.
 func (r *receiver) release(n int) {
 	if r.print != nil {
 		for line := range strings.Lines(string(r.held[:n])) {
@@ -159,10 +159,10 @@ func (r *receiver) release(n int) {
 	r.held = slices.Delete(r.held, 0, n)
 }
 
-// drain discards the remaining messages, until the process has ended.
+// drain discards messages until the process exits.
 func (r *receiver) drain() {
 	for {
-		if _, err := io.Copy(io.Discard, r); err == nil { // A garbled line is an error, and not the end.
+		if _, err := io.Copy(io.Discard, r); err == nil { // An error means a garbled line, so keep reading.
 			return
 		}
 	}

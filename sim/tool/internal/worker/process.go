@@ -16,31 +16,31 @@ import (
 
 const (
 	workerEnv   = "TICKETING_SWEEP_WORKER" // set in a worker process
-	attemptsMax = 3                        // how often a job is tried if signals keep killing its process
+	attemptsMax = 3                        // maximum attempts at a job whose process is killed by a signal
 
-	// exitTimeout is how long a process gets to exit by itself, after which it is killed.
+	// exitTimeout is how long to wait for a process to exit before killing it.
 	exitTimeout = 5 * time.Second
 )
 
-// ErrProcess means that a worker process could not be started, or ended for a reason that no seed reproduces.
+// ErrProcess means that a worker process failed to start, or died in a way that no seed reproduces.
 var ErrProcess = errors.New("a worker process failed")
 
-// A process is the parent's handle on a worker process, which it starts and replaces as necessary.
+// A process is the parent's handle to a worker process. It starts and restarts the worker as needed.
 type process struct {
 	argv     []string
 	cmd      *exec.Cmd // nil unless the process is running
 	jobs     *gob.Encoder
-	readEnd  *os.File       // of the pipe that is its stdout and stderr
+	readEnd  *os.File       // read end of the worker's combined stdout and stderr
 	pipe     *receiver      // reads from readEnd
 	messages *gob.Decoder   // reads from pipe
 	dismiss  func()         // asks the process to exit
 	waiter   sync.WaitGroup // the goroutine that waits for the process
 
-	hasPrinted bool // something was printed during a job, in this process or one that it has replaced
+	hasPrinted bool // some job printed output; not reset when the worker restarts
 }
 
-// newProcess returns the process for the runs of a. It returns nil if a names no worker command, or if its client is
-// Sandboxed, which means that it already runs where it can neither hang nor end this process.
+// newProcess returns a worker process handle for adapter a. It returns nil if a.Worker is unset or the client is
+// Sandboxed, since a Sandboxed client cannot hang or crash this process.
 func newProcess(a *adapter.Adapter) *process {
 	if a.Worker == nil || a.Sandboxed {
 		return nil
@@ -48,17 +48,18 @@ func newProcess(a *adapter.Adapter) *process {
 	return &process{argv: a.Worker}
 }
 
-// An outcome is how a job has ended: with a reply, with a crash or, if it is a search, with a signal.
+// An outcome describes how a job ended: with a reply, a crash or, for searches only, a fatal signal.
 type outcome struct {
 	reply
-	crash  *crash // nil unless the job has ended the process
-	killed bool   // a signal has ended the process during a search
+	crash  *crash // non-nil if the job crashed the process
+	killed bool   // a signal killed the process during a search
 }
 
-// do runs a job, and starts the process first if necessary. handle gets each message before the reply, and returns
-// false to abandon the job. It may be nil if the job sends only a reply. If a signal kills the process, the job starts
-// again, and so do its messages. A search does not: it has most likely used up the memory of the machine, and would do
-// so again. The error wraps ErrProcess.
+// do runs a job, starting the process if necessary. It passes each message preceding the reply to handle, which can
+// return false to abandon the job. handle may be nil if the job sends only a reply. Any error wraps ErrProcess.
+//
+// If a signal kills the process, do retries the job and handle receives its messages again from the start. Searches are
+// not retried, because a killed search most likely exhausted the machine's memory and would do so again.
 func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 	var state *os.ProcessState
 	for range attemptsMax {
@@ -81,8 +82,8 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 
 		state = p.wait()
 		if !state.Exited() {
-			// A signal has ended the process. The Go runtime exits with a status even after a fatal error, so the job
-			// is not the cause. The signal came from another program, or from receive.
+			// The process was killed by a signal, sent either by another program or by receive. This is not a crash in
+			// the job, because the Go runtime exits with a status code even after a fatal error.
 			if ready && j.Explore != nil {
 				return outcome{killed: true}, nil
 			}
@@ -116,7 +117,7 @@ func (p *process) start() error {
 	cmd.Stdout, cmd.Stderr = writeEnd, writeEnd
 	stdin, err := cmd.StdinPipe()
 	if err == nil {
-		// A worker exits at the end of its stdin. Unlike a kill, that lets a build with -cover write its counters.
+		// Stop the worker by closing its stdin rather than killing it, so that a -cover build can write its counters.
 		cmd.Cancel = stdin.Close
 		cmd.WaitDelay = exitTimeout
 		err = cmd.Start()
@@ -132,15 +133,15 @@ func (p *process) start() error {
 	p.readEnd, p.pipe = readEnd, newReceiver(readEnd)
 	p.messages = gob.NewDecoder(p.pipe)
 	p.waiter.Go(func() {
-		_ = cmd.Wait() // Its ProcessState says how it has ended.
-		// To close the pipe is not enough, because the client may have passed it on to a process of its own.
+		_ = cmd.Wait() // The exit status is read from cmd.ProcessState.
+		// Write an explicit end marker, because a subprocess started by the client may be holding the pipe open.
 		_, _ = writeEnd.WriteString(endLine)
 		writeEnd.Close()
 	})
 	return nil
 }
 
-// request sends j to the running process and receives its messages. ok is false if the process ends first.
+// request sends j to the running process and receives its messages. ok is false if the process exits before replying.
 func (p *process) request(j job, handle func(*message) bool) (r reply, ok bool) {
 	p.pipe.print = func(line string) {
 		p.hasPrinted = true
@@ -148,13 +149,13 @@ func (p *process) request(j job, handle func(*message) bool) (r reply, ok bool) 
 			j.Run.print(line)
 		}
 	}
-	_ = p.jobs.Encode(j) // If the process has ended, receive notices.
+	_ = p.jobs.Encode(j) // If the process died, receive will detect it.
 	return p.receive(handle)
 }
 
-// receive passes messages to handle until a reply arrives, and returns the reply. If handle returns false, receive
-// stops the process and returns an empty reply. ok is false if the process has ended by itself, or had to be killed
-// because its messages were garbled. The caller must then wait for it.
+// receive passes messages to handle until a reply arrives, then returns the reply. If handle returns false, receive
+// stops the process and returns an empty reply. If the process exits unexpectedly or is killed for sending a garbled
+// message, ok is false and the caller must call wait.
 func (p *process) receive(handle func(*message) bool) (r reply, ok bool) {
 	for {
 		var m message
@@ -175,11 +176,11 @@ func (p *process) receive(handle func(*message) bool) (r reply, ok bool) {
 	}
 }
 
-// wait waits until the process has ended, and returns how it ended.
+// wait waits for the process to exit and returns its final state.
 func (p *process) wait() *os.ProcessState {
 	p.pipe.drain()
 	p.waiter.Wait()
-	p.dismiss() // This only releases the context.
+	p.dismiss() // Release the context; the process has already exited.
 	p.readEnd.Close()
 
 	state := p.cmd.ProcessState
@@ -187,7 +188,7 @@ func (p *process) wait() *os.ProcessState {
 	return state
 }
 
-// stop ends the process if it is running. p may be nil.
+// stop shuts down the process if it is running. p may be nil.
 func (p *process) stop() {
 	if p != nil && p.cmd != nil {
 		p.pipe.print = nil // The job is over.

@@ -4,5 +4,5 @@ package worker
 
 import "os"
 
-// keepRunning does nothing, because this system has no signal that stops a process.
+// keepRunning is a no-op on systems where signals cannot suspend a process.
 func keepRunning(*os.Process) {}

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// keepRunning resumes p every second until it has been waited for. If a signal from outside stopped a worker process,
-// its watchdog would stop too, and the parent would wait for ever.
+// keepRunning sends SIGCONT to p every second until p is reaped. Otherwise an external signal could suspend the worker
+// process along with its watchdog, leaving the parent waiting forever.
 func keepRunning(p *os.Process) {
 	for p.Signal(syscall.SIGCONT) == nil {
 		time.Sleep(time.Second)

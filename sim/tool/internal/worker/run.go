@@ -12,17 +12,19 @@ import (
 	"ticketing/sim/property"
 )
 
-// This file has the parent's side of a single run in a worker process. The worker's side is server.runConfig.
+// This file implements the parent's side of a single run in a worker process. See server.runConfig for the worker's
+// side.
 
-// runInWorker has the worker process run a seed. If the run ends the process, the result says where, and whose fault
-// that is. The Spec of c must be canonical. onPrint, if not nil, gets each line that the run prints.
+// runInWorker runs a seed in the worker process. If the process crashes, the result identifies the step and whether the
+// client or the simulator is at fault. c.Spec must be canonical. onPrint, if not nil, receives each line the run
+// prints.
 func (r *Runner) runInWorker(seed uint64, c sim.Config, onPrint func(trace.LogLine)) (sim.Result, error) {
 	j, err := newRunJob(seed, c)
 	if err != nil {
 		return sim.Result{}, err
 	}
 
-	// Only the first attempt is shown. It gets as far as those that locate its crash, which would print it all again.
+	// Show output from the first attempt only. Reruns to locate a crash would just print the same lines again.
 	caller := &relay{config: &c}
 	first := j
 	if onPrint != nil {
@@ -36,12 +38,12 @@ func (r *Runner) runInWorker(seed uint64, c sim.Config, onPrint func(trace.LogLi
 	if end.crash != nil {
 		res, err = r.locateCrash(j, caller)
 		if err == nil && (!res.Fails() || res.Verdict == sim.Unknown) {
-			err = fmt.Errorf("%w in this run, but not when it ran again: %s", ErrProcess, end.crash.reason)
+			err = fmt.Errorf("%w during this run, but not during a rerun: %s", ErrProcess, end.crash.reason)
 		}
 	}
 
 	if err != nil {
-		// The worker process has failed for a reason other than the seed, so the client could not be tested.
+		// The worker process failed for a reason unrelated to the seed, so the client could not be tested.
 		res = sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed)}
 		SetFailure(&res, sim.InternalError, property.AdapterError, err.Error())
 	}
@@ -61,19 +63,19 @@ func newRunJob(seed uint64, c sim.Config) (runJob, error) {
 		return runJob{}, errors.New("worker: this kind of source cannot be sent to a worker process")
 	}
 
-	// The worker draws from a copy of the source, but the caller may ask the original about the run: a Recorder for its
-	// draws, or a Replay where the run departed from it. So the original has to make the same draws. A Branch has
-	// nothing to ask for, and sending the draws takes longer than the run.
+	// The worker draws from a copy of the source. Mirror its draws on the original, which the caller may query
+	// afterward: a Recorder for the draws, or a Replay for the point of divergence. Skip this for a Branch, which has
+	// nothing to query, because sending the draws takes longer than the run itself.
 	_, isBranch := c.Source.(*choice.Branch)
 	j.SendDraws = !isBranch
 	return j, nil
 }
 
-// locateCrash runs j again, traced, after it has ended a worker process, and returns the result of the seed.
+// locateCrash reruns a crashed job with tracing enabled and returns the result.
 //
-// A job with [sim.Config.Repeat] runs its seed many times, in ways that must not change the run. It has either crashed
-// in the plain run or only in a repetition, and those are different bugs. So locateCrash first traces the plain run by
-// itself, and adds the repetitions only if that passes.
+// With [sim.Config.Repeat], a job repeats its run under variations that should not affect it. A crash that occurs only
+// in a repetition indicates a different bug than a crash in the plain run, so locateCrash traces the plain run first
+// and adds the repetitions only if it passes.
 func (r *Runner) locateCrash(j runJob, caller *relay) (sim.Result, error) {
 	plain := j
 	plain.Config.Repeat = false
@@ -91,23 +93,22 @@ func (r *Runner) locateCrash(j runJob, caller *relay) (sim.Result, error) {
 	}
 	res := repeated.Result
 	if repeated.crash != nil && res.Verdict == sim.Violation {
-		// The client has crashed in a repetition of a run that it passes, for example because its CopyFrom is wrong.
-		// The seed alone would not show that crash, so the finding is that the client is not deterministic.
-		const note = "the run passes, but not its repetitions, which follow other seeds or continue on copies"
+		// The client crashed only in a repetition, perhaps because of a bug in its CopyFrom. Running the seed once
+		// would not reproduce the crash, so report it as nondeterminism.
+		const note = "the run passes on its own, but fails when repeated after other seeds or on a copy of the client"
 		evidence := append([]string{note}, res.Evidence...)
 		SetFailure(&res, sim.Violation, adapter.PropertyDeterminism, evidence...)
 	}
 	return res, nil
 }
 
-// runTraced runs j as a traced job. If the process crashes, the Result of the outcome describes the crash.
+// runTraced runs j with tracing enabled. If the process crashes, the outcome's Result describes the crash.
 func (r *Runner) runTraced(j runJob, caller *relay) (outcome, error) {
 	j.Traced = true
-	// A run normally goes on after a failed check. If it then crashed, the result would name the crash instead of the
-	// first failure.
+	// Stop at the first failed check, so that a later crash cannot mask it.
 	j.Config.FailFast = true
 
-	inClient := false // code of the client is running
+	inClient := false // whether client code is running
 	caller.current = stepStart{}
 	end, err := r.process.do(job{Run: &j}, func(m *message) bool {
 		if m.Crossing != nil {
@@ -116,7 +117,7 @@ func (r *Runner) runTraced(j runJob, caller *relay) (outcome, error) {
 		return caller.handle(m)
 	})
 	if end.crash != nil {
-		step := max(1, caller.current.Step) // Steps count from 1, but the crash can come before the first.
+		step := max(1, caller.current.Step) // Attribute a crash during setup to step 1.
 		spec := scenario.ForSeed(j.Config.Spec, j.Seed)
 		end.Result = sim.Result{Seed: j.Seed, Spec: spec, Step: step, Steps: step, At: caller.current.At}
 		end.crash.setFailure(&end.Result, end.crash.blame(inClient))
@@ -124,29 +125,29 @@ func (r *Runner) runTraced(j runJob, caller *relay) (outcome, error) {
 	return end, err
 }
 
-// A relay lets the source and the callbacks of a Config see a run that takes place in a worker process.
+// A relay forwards a worker process's draws and events to the source and callbacks in the caller's Config.
 //
-// After a crash the run starts again in a new process, which sends the same messages again. One relay serves all these
-// attempts, and passes each message on only once.
+// After a crash, the run restarts in a new process and resends the same messages. The relay is shared across attempts
+// so that it can deliver each message only once.
 type relay struct {
 	config    *sim.Config
-	delivered int       // the highest message.Index that has been passed on
-	current   stepStart // the step that has begun last, if the job is Traced or Shown
+	delivered int       // highest message.Index delivered so far
+	current   stepStart // the current step; set only if the job is Traced or Shown
 }
 
-// handle passes m on to the source or callback that it is for. It is a handler for process.do, and never ends the job.
+// handle delivers m to the appropriate source or callback. It is a process.do handler that never abandons the job.
 func (r *relay) handle(m *message) bool {
 	if m.Step != nil {
 		r.current = *m.Step
 	}
-	if m.Index <= r.delivered { // An earlier attempt has sent it, or its Index is 0 because it only serves tracing.
+	if m.Index <= r.delivered { // Skip duplicates and tracing messages, whose Index is 0.
 		return true
 	}
 
 	r.delivered = m.Index
 	switch {
 	case m.Draw != nil:
-		r.config.Source.Choose(m.Draw.Label, m.Draw.N) // It returns the value that the worker's copy has drawn.
+		r.config.Source.Choose(m.Draw.Label, m.Draw.N) // Keep the source in sync with the worker's copy.
 	case m.Header != nil:
 		r.config.Start(m.Header)
 	default:

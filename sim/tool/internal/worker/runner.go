@@ -1,23 +1,22 @@
-// Package worker runs simulations so that a client which panics, crashes or hangs yields a result like any other.
+// Package worker runs simulations and turns client panics, crashes and hangs into ordinary results.
 //
-// A panic can be recovered, but a stack overflow, an endless loop or a call of os.Exit cannot. So if the adapter of the
-// client has a worker command, which is the command line in Adapter.Worker, a [Runner] hands all that it does to a
-// worker process:
+// A process can recover from a panic, but not from a stack overflow, an infinite loop or a call to os.Exit. If
+// Adapter.Worker specifies a command line, a [Runner] therefore delegates its work to a worker process:
 //
-//  1. The parent starts its own executable again, which calls [ServeIfWorker] early in main.
+//  1. The parent re-executes its own binary, which calls [ServeIfWorker] early in main.
 //  2. The parent writes a job to the worker's stdin: a run, a [Batch] of runs, a shrink or a search. The worker
-//     answers with messages on its stdout, the last of which is the reply. message.go has this protocol, and pipe.go
-//     tells the messages from what the worker prints. The parent discards those prints, except in [Runner.Show].
-//  3. A watchdog in the worker ends the process if a step exceeds its limits of CPU time or memory.
-//  4. If the process ends without a reply, the parent runs the job again in a new one, traced. A traced job reports
-//     each step at once, and each crossing: each time that control passes from the simulator to the client or back. So
-//     the last messages say where it crashes, and whether the client or the simulator is to blame.
+//     responds with messages on stdout, ending with a reply. message.go defines the protocol, and pipe.go separates the
+//     messages from other output, which the parent discards except in [Runner.Show].
+//  3. A watchdog in the worker terminates the process if a step exceeds its CPU or memory limit.
+//  4. If the process dies without replying, the parent reruns the job in a new process with tracing enabled. A traced
+//     job immediately reports every step and every crossing (a transfer of control between simulator and client). Its
+//     last messages show where it crashed and whose code was running.
 //
-// A debugger sees only the process that it has started, so it needs the runs there; see [Debugged].
+// A debugger sees only the process it started, so simulations must run in-process to be debugged; see [Debugged].
 //
-// A Sandboxed client needs no worker process. It runs as WebAssembly or as a child process, under limits of its own.
+// Sandboxed clients need no worker process. They run as WebAssembly or as child processes, with their own limits.
 //
-// Package sweep decides which seeds to run, and is the way into this package.
+// Most code uses this package through package sweep, which decides which seeds to run.
 package worker
 
 import (
@@ -32,43 +31,43 @@ import (
 	"ticketing/sim/property"
 )
 
-// A Runner runs the simulations of one client: in a worker process if Adapter.Worker is set and the client is not
-// Sandboxed, and otherwise in this one. It is not safe for concurrent use.
+// A Runner runs simulations for one client. It uses a worker process if Adapter.Worker is set and the client is not
+// Sandboxed; otherwise it runs them in-process. It is not safe for concurrent use.
 type Runner struct {
 	Adapter *adapter.Adapter // must not be changed
 
 	local   *sim.Runner
-	process *process // nil unless the runs take place in a worker process
+	process *process // nil if simulations run in-process
 
-	// These are set only inside a worker process.
-	watch  func(inClient bool) // is told of every crossing
-	onStep func(stepStart)     // is told of the start of every step
+	// These hooks are set only inside a worker process.
+	watch  func(inClient bool) // called whenever control enters or leaves the client
+	onStep func(stepStart)     // called at the start of every step
 }
 
-// NewRunner returns a Runner for the clients of a. It starts no process until one is needed.
+// NewRunner returns a Runner for adapter a. The worker process is started on first use.
 func NewRunner(a *adapter.Adapter) *Runner {
 	return &Runner{Adapter: a, local: sim.NewRunner(a), process: newProcess(a)}
 }
 
-// Close ends the worker process and releases the resources of the clients. A later run starts new ones.
+// Close stops the worker process and releases the clients' resources. A later run recreates them.
 func (r *Runner) Close() error {
 	r.process.stop()
 	return r.local.Close()
 }
 
-// Spec returns the canonical form of s, with the client of r filled in. It returns an error if s is invalid or names
-// another client.
+// Spec returns the canonical form of s with r's client filled in. It returns an error if s is invalid or specifies a
+// different client.
 func (r *Runner) Spec(s sim.Spec) (sim.Spec, error) { return r.local.Spec(s) }
 
-// TakeProbes returns the hits of each coverage probe since the last call, by name. A coverage probe counts a rare
-// branch or interleaving that a sweep must reach. Runs that r has handed to a worker process are not included.
+// TakeProbes returns each coverage probe's hit count since the last call, keyed by name. A probe marks a rare branch or
+// interleaving that sweeps must reach. Runs delegated to a worker process are not included.
 func (r *Runner) TakeProbes() map[string]uint64 { return r.local.TakeProbes() }
 
-// Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only for an invalid c. A panic, a crash or a
-// client that cannot be tested is a result that fails.
+// Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid. Panics, crashes and
+// untestable clients are reported as failing results.
 //
-// c.Source and the callbacks see a run in a worker process with some delay, and up to its crash if it has one. c.Source
-// must then be nil or supported by choice.TakeSnapshot.
+// If r uses a worker process, c.Source must be nil or supported by choice.TakeSnapshot. Calls to c.Source and the
+// callbacks are relayed with some delay, up to the point of any crash.
 func (r *Runner) Run(seed uint64, c sim.Config) (_ sim.Result, err error) {
 	if c.Spec, err = r.Spec(c.Spec); err != nil {
 		return sim.Result{}, err
@@ -79,10 +78,10 @@ func (r *Runner) Run(seed uint64, c sim.Config) (_ sim.Result, err error) {
 	return r.runHere(seed, c), nil
 }
 
-// Show is like Run, for the one run that a user gets to see. If this process is [Debugged], the run takes place here.
+// Show is like Run, but for a run displayed to the user. If this process is [Debugged], the simulation runs in-process.
 //
-// onPrint gets each line that the run prints in a worker process, in order with the calls of c.Event, and up to a
-// crash. A line also ends where an event or a step begins. What a run prints in this process is not intercepted.
+// onPrint receives each line printed in the worker process, up to any crash, interleaved in order with calls to
+// c.Event. A partial line is flushed at the next event or step. Output from in-process runs is not intercepted.
 func (r *Runner) Show(seed uint64, c sim.Config, onPrint func(trace.LogLine)) (_ sim.Result, err error) {
 	if c.Spec, err = r.Spec(c.Spec); err != nil {
 		return sim.Result{}, err
@@ -93,26 +92,26 @@ func (r *Runner) Show(seed uint64, c sim.Config, onPrint func(trace.LogLine)) (_
 	return r.runHere(seed, c), nil
 }
 
-// HidesRuns reports whether the worker process has kept something from the user that [Runner.Show] would not: a job has
-// printed something, or a debugger is waiting for its breakpoints.
+// HidesRuns reports whether using a worker process hid something that [Runner.Show] would reveal: either a job printed
+// output, or a debugger is attached and its breakpoints were bypassed.
 func (r *Runner) HidesRuns() bool { return r.process != nil && (r.process.hasPrinted || Debugged()) }
 
-// runHere runs a seed in this process. It turns a panic of the simulator or an error of the adapter into a result. The
-// Spec of c must be canonical, as [Runner.Spec] returns it.
+// runHere runs a seed in this process, converting simulator panics and adapter errors to results. c.Spec must be
+// canonical; see [Runner.Spec].
 func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result) {
 	unfinished := sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed)}
 	var current stepStart
 	defer func() {
 		if v := recover(); v != nil {
 			frames := stack.OfPanic()
-			// The panic may have left the simulator in any state, so replace it.
-			_ = r.local.Close() // The panic is the error to report.
+			// The panic may have left the simulator in an inconsistent state, so replace it.
+			_ = r.local.Close() // The panic takes precedence over any error from Close.
 			r.local = sim.NewRunner(r.Adapter)
 			res = unfinished
 			res.Step, res.Steps, res.At = current.Step, current.Step, current.At
 			SetFailure(&res, sim.InternalError, property.SimulatorPanic, fmt.Sprint(v))
 			res.Evidence = append(res.Evidence, stack.Lines(frames)...)
-			res.Symptom = trace.Slug(path.Base(frames[0].File)) // Unlike the line, the file name survives edits.
+			res.Symptom = trace.Slug(path.Base(frames[0].File)) // Omit the line number, which changes with edits.
 		}
 	}()
 
@@ -131,18 +130,19 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result) {
 	return res
 }
 
-// A Batch is many runs that a worker process makes on its own, so that only one value that sums them up has to be
-// sent back. Its type, and that of the sum, must be registered with package gob.
+// A Batch is a group of runs that a worker process executes in one job, sending back only an aggregate result. Both the
+// batch type and the result type must be registered with package gob.
 type Batch interface {
-	// Run makes the runs on primary. It can repeat them on verifier, which has other instances of the same client.
+	// Run executes the runs on primary. It may repeat them on verifier, which has separate instances of the same
+	// client.
 	Run(primary, verifier *Runner) (sum any)
 }
 
-// UsesWorker reports whether the runs of r take place in a worker process.
+// UsesWorker reports whether r runs simulations in a worker process.
 func (r *Runner) UsesWorker() bool { return r.process != nil }
 
-// RunBatch has the worker process run b, and returns its sum. If a run ends the process, the sum is lost with it, and
-// crash says in one line how it ended. An error wraps [ErrProcess]. [Runner.UsesWorker] must be true.
+// RunBatch runs b in the worker process and returns its sum. If a run crashes the process, the sum is lost and crash
+// holds a one-line description. Any error wraps [ErrProcess]. [Runner.UsesWorker] must be true.
 func (r *Runner) RunBatch(b Batch) (sum any, crash string, err error) {
 	end, err := r.process.do(job{Batch: b}, nil)
 	if end.crash != nil {
@@ -151,8 +151,8 @@ func (r *Runner) RunBatch(b Batch) (sum any, crash string, err error) {
 	return end.Sum, crash, err
 }
 
-// SetFailure replaces the verdict of res with a failure that was detected from outside the run, such as a crash. It
-// clears the Symptom and the Failure of res, which belong to the verdict that it replaces.
+// SetFailure overwrites the verdict in res with a failure detected outside the run, such as a crash. It clears
+// res.Symptom and res.Failure, which described the old verdict.
 func SetFailure(res *sim.Result, v sim.Verdict, propertyID string, evidence ...string) {
 	res.Verdict = v
 	res.Property = propertyID

@@ -15,32 +15,32 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// A server is the inside of a worker process.
+// A server executes jobs inside a worker process.
 type server struct {
 	*sender
-	primary  *Runner // makes the runs
-	verifier *Runner // has other instances of the client, on which a Batch can repeat runs
+	primary  *Runner // runs the simulations
+	verifier *Runner // separate client instances that a Batch can use for reruns
 	jobs     chan job
 	watchdog watchdog
-	traced   bool // the parent wants to be told of every crossing at once
+	traced   bool // notify the parent immediately when control enters or leaves the client
 }
 
-// ServeIfWorker returns at once unless this is a worker process. If it is, it runs the jobs that arrive on stdin with
-// the clients of a, and exits when stdin ends. A step of a client that takes more than stepCPU is a hang.
+// ServeIfWorker returns immediately unless this is a worker process. In a worker process, it reads jobs from stdin,
+// runs them with adapter a, and exits when stdin is closed. A client step that uses more than stepCPU counts as a hang.
 func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
 	if os.Getenv(workerEnv) == "" {
 		return
 	}
 
-	// The parent decides when to stop. After the last two signals the runtime would also exit as if after a crash.
+	// Only the parent decides when to stop. SIGQUIT and SIGABRT would also make the runtime exit as if it had crashed.
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGABRT)
 
-	// The process runs one simulation at a time. Porcupine starts a goroutine for each history, and with a higher
-	// GOMAXPROCS the runtime would wake a second thread for it each time. The watchdog gets its turns on a single
-	// thread too, because the runtime preempts even an endless loop.
+	// One thread is enough, since the process runs one simulation at a time. With more, the runtime would wake a second
+	// thread for the goroutine that Porcupine starts for each history. The watchdog still runs, because the runtime
+	// preempts even infinite loops.
 	runtime.GOMAXPROCS(1)
 	debug.SetMaxStack(stackMax)
-	debug.SetMemoryLimit(heapMax / 8 * 7) // so that garbage alone does not reach the limit
+	debug.SetMemoryLimit(heapMax / 8 * 7) // Keep uncollected garbage from pushing the heap past heapMax.
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // The live heap is small, so the default collects too often.
 	}
@@ -60,8 +60,8 @@ func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
 	}
 }
 
-// readJobs passes the jobs on stdin to the channel, and exits the process when stdin ends. It goes on reading during a
-// job, so the parent can abandon one, and not even a hung process outlives its parent.
+// readJobs forwards jobs from stdin to the channel and exits the process when stdin is closed. It keeps reading while a
+// job runs, so the parent can abandon a job and a hung worker never outlives its parent.
 func readJobs(jobs chan<- job) {
 	stdin := gob.NewDecoder(os.Stdin)
 	for {
@@ -73,8 +73,8 @@ func readJobs(jobs chan<- job) {
 	}
 }
 
-// reportCrossing tells the watchdog, and in a traced job also the parent, that code of the client is about to run or
-// has returned. It is the [sim.Runner.Watch] of all runs.
+// reportCrossing notifies the watchdog that control is entering or leaving client code. In a traced job, it also
+// notifies the parent. It is installed as [sim.Runner.Watch] for every run.
 func (s *server) reportCrossing(entering bool) {
 	if s.traced {
 		runOtherGoroutines()
@@ -110,23 +110,22 @@ func (s *server) handle(j job) (r reply) {
 	return r
 }
 
-// runOtherGoroutines gives a turn to the goroutines that a client may have started. One that is going to crash then
-// does so now, and not during a later step or job that would get the blame.
+// runOtherGoroutines yields to any goroutines the client started. If one is about to crash, it crashes now rather than
+// during a later step or job, which would be wrongly blamed.
 func runOtherGoroutines() {
 	runtime.Gosched()
-	runtime.Gosched() // For fairness, the scheduler now and then resumes the caller first.
+	runtime.Gosched() // Yield twice, because the scheduler occasionally resumes the caller first for fairness.
 }
 
-// runConfig returns the Config of j, with a source and callbacks that send what they see to the parent.
+// runConfig returns j's Config with a source and callbacks that forward their calls to the parent.
 func (s *server) runConfig(j *runJob) sim.Config {
 	send := s.send
 	if j.Traced || j.Shown {
 		send = s.sendNow
 	}
 
-	// The parent passes a message on to its own source or callbacks only if it has a number. The numbers are the same
-	// whether or not the job is traced, so when the parent repeats a run that has crashed, it can skip what it has
-	// seen.
+	// Number the messages that the parent should relay to its own source and callbacks. Tracing does not affect the
+	// numbering, so the parent can skip duplicates when it reruns a crashed job.
 	index := 0
 	sendNumbered := func(m message) {
 		index++
@@ -150,24 +149,24 @@ func (s *server) runConfig(j *runJob) sim.Config {
 	return c
 }
 
-// A sendingSource is a source that tells the parent of each draw, so that the parent's source can make it too.
+// A sendingSource reports each draw to the parent, so that the parent can repeat the draw on its own source.
 type sendingSource struct {
 	choice.Source
 	send func(*draw)
 }
 
-// Choose sends the draw and then makes it.
+// Choose reports the draw to the parent, then delegates to the underlying source.
 func (s sendingSource) Choose(label choice.Label, n int) int {
-	if n > 1 { // A draw with only one possible value is not recorded, and does not change the state of any source.
+	if n > 1 { // Draws with only one possible value are not recorded and do not affect a source's state.
 		s.send(&draw{label, n})
 	}
 	return s.Source.Choose(label, n)
 }
 
-// shrink runs j, and sends each report of its progress to the parent. To stop it, the parent ends the process.
+// shrink runs j and sends progress reports to the parent. The parent cancels it by stopping the process.
 func (s *server) shrink(j *shrinkJob) {
-	// Shrink returns an error if the file does not fail. The parent need not be told: it replays the best run that it
-	// knows of afterwards, and then finds the same.
+	// Shrink returns an error if the recorded run passes. It is safe to ignore, because the parent will find out when
+	// it replays the best run to confirm it.
 	_ = s.primary.Shrink(j.File, j.Budget, func(p Shrinking) bool {
 		s.sendNow(message{Progress: &p})
 		return true

@@ -8,28 +8,27 @@ import (
 	"ticketing/sim/tool/replay"
 )
 
-// simulatorStartSteps is roughly how many steps take as long as setting up a simulation.
+// simulatorStartSteps is the approximate cost of setting up a simulation, in steps.
 const simulatorStartSteps = 24
 
-// StartSteps returns the cost of starting a run, measured in steps. A search whose budget is in steps charges it for
-// every run, besides the steps of the run. Otherwise the budget would not bound the time, because a very short run
-// takes longer to start than to finish.
+// StartSteps returns the cost of starting a run, in steps. Searches charge it to their step budget for every run.
+// Otherwise the budget would not bound their running time, because setup dominates very short runs.
 func (r *Runner) StartSteps() int64 { return simulatorStartSteps + r.Adapter.StartSteps }
 
-// Shrinking is the progress of a search for a shorter run.
+// ShrinkProgress is a progress report from [Runner.Shrink].
 type Shrinking struct {
-	Draws   []choice.Draw // the best run so far, or nil if it is the same as in the previous report
-	Steps   int64         // the part of the budget that is spent
-	Ended   bool          // this is the last report, which a search that crashes its process never makes
-	Minimal bool          // the search has ended because no single change shortens the run further
+	Draws   []choice.Draw // the best run so far, or nil if unchanged since the previous report
+	Steps   int64         // steps charged to the budget so far
+	Ended   bool          // marks the final report, which is not sent if the process crashes
+	Minimal bool          // shrinking stopped because no single change shortens the run further
 }
 
-// shrinkReports is how often a search reports its progress if it spends its whole budget.
+// shrinkReports is the number of periodic progress reports sent over a full shrink budget.
 const shrinkReports = 200
 
-// Shrink searches for a shorter run with the failure of f, for up to budget simulation steps. It reports its progress
-// now and then, and at the end. It stops early once report returns false. The reported draws are valid until others are
-// reported. If a candidate crashes the worker process, the last report stands.
+// Shrink spends up to budget simulation steps searching for a shorter run that fails the same way as f. It calls report
+// periodically and once at the end, and stops early if report returns false. Reported draws remain valid until new
+// draws are reported. If a candidate crashes the worker process, the last reported run is the result.
 func (r *Runner) Shrink(f *replay.File, budget int64, report func(Shrinking) bool) error {
 	if r.process == nil {
 		return r.shrinkHere(f, budget, report)
@@ -43,27 +42,26 @@ func (r *Runner) Shrink(f *replay.File, budget int64, report func(Shrinking) boo
 // shrinkHere does the work of Shrink in this process.
 func (r *Runner) shrinkHere(f *replay.File, budget int64, report func(Shrinking) bool) error {
 	run := func(src choice.Source, stepsMax int64) shrink.Outcome {
-		// A run of exactly stepsMax steps needs one more step to find that it has finished.
+		// Allow one extra step, which a run needs to detect that it has finished.
 		res := r.runHere(f.Seed, sim.Config{Spec: f.Spec, Source: src, StepsMax: stepsMax + 1, FailFast: true})
-		late := property.OfHistory(res.Property) // Such a failure does not end the run.
+		late := property.OfHistory(res.Property) // History violations are detected only after the run ends.
 		return shrink.Outcome{Fails: f.Expects(res), Step: res.Step, Steps: res.Steps, Faults: res.Injected, Late: late}
 	}
 
-	// To save time, the runs reuse their clients. If a client keeps state across a Reset, a candidate can fail only
-	// because of an earlier one. So a candidate must fail again with new clients before it becomes the best. A
-	// Sandboxed client starts every run afresh, and needs none of this.
+	// Runs reuse clients for speed, so if a client keeps state across Reset, a candidate may fail only because of an
+	// earlier run. Confirm each improvement with new clients before accepting it. Sandboxed clients always start from a
+	// clean state and need no confirmation.
 	var confirm func(draws []choice.Draw) bool
 	if !r.Adapter.Sandboxed {
 		confirm = func(draws []choice.Draw) bool { return r.failsWithNewClients(f, draws) }
 
-		// The first run, that of f itself, is not confirmed. Discard the clients of earlier jobs, so that it gets new
-		// ones.
+		// The initial replay of f skips confirmation, so discard any clients left over from earlier jobs.
 		if err := r.local.Close(); err != nil {
 			return err
 		}
 	}
 
-	var reported int64 // the steps that were spent at the latest report
+	var reported int64 // step count at the last report
 	best, err := shrink.Shrink(f.Draws, run, shrink.Options{
 		Steps:      budget,
 		StartSteps: r.StartSteps(),
@@ -82,7 +80,7 @@ func (r *Runner) shrinkHere(f *replay.File, budget int64, report func(Shrinking)
 	return err
 }
 
-// failsWithNewClients reports whether a run with new clients makes exactly the given draws, and has the failure of f.
+// failsWithNewClients reports whether draws replay exactly and reproduce f's failure when run with new clients.
 func (r *Runner) failsWithNewClients(f *replay.File, draws []choice.Draw) bool {
 	var src choice.Replay
 	src.Reset(draws)

@@ -2,5 +2,5 @@
 
 package worker
 
-// isStdoutFull reports false, because this system cannot be asked whether a write to a pipe would block.
+// isStdoutFull always returns false, because this system cannot report whether a pipe write would block.
 func isStdoutFull() bool { return false }

@@ -12,24 +12,25 @@ import (
 	"time"
 )
 
-// The limits of a worker process, besides watchdog.stepCPU. They leave room for a hard linearizability check.
+// Resource limits for a worker process, in addition to watchdog.stepCPU. They are generous enough for an expensive
+// linearizability check.
 const (
-	stackMax     = 4 << 20  // an endless recursion must reach it well before stepCPU
-	stepHeapMax  = 64 << 20 // growth of the heap in one step of the client
+	stackMax     = 4 << 20  // small enough that infinite recursion overflows well within stepCPU
+	stepHeapMax  = 64 << 20 // maximum heap growth in one client step
 	heapMax      = 1 << 30
 	pollInterval = 50 * time.Millisecond
 )
 
-// simulatorCPU limits the simulator's time between two calls of the client. Only tests change it.
+// simulatorCPU limits the CPU time the simulator may use between calls into the client. Only tests change it.
 var simulatorCPU = 30 * time.Second
 
-// The exit statuses of a worker process that has exceeded a limit.
+// Exit statuses for a worker process that exceeds a limit.
 const (
-	exitLimitExceeded    = 124 // a limit of memory, or of the client's time
-	exitSimulatorTimeout = 125 // simulatorCPU
+	exitLimitExceeded    = 124 // exceeded a memory limit or the client's CPU limit
+	exitSimulatorTimeout = 125 // exceeded simulatorCPU
 )
 
-// An activity is what the goroutine that runs the jobs is doing.
+// An activity describes what the job goroutine is currently doing.
 type activity uint64
 
 const (
@@ -39,18 +40,17 @@ const (
 	numActivities
 )
 
-// A watchdog ends a worker process whose job exceeds a limit. The goroutine that runs the jobs announces each activity
-// that it begins, and the watchdog looks every pollInterval whether the same one is still going on.
+// A watchdog terminates a worker process whose job exceeds a limit. The job goroutine announces the start of each
+// activity, and every pollInterval the watchdog checks whether the same activity is still running.
 type watchdog struct {
-	stepCPU     time.Duration // the CPU time that one step of the client may take
-	stackHeader string        // how a dump of all stacks introduces the goroutine that runs the jobs: "goroutine 1 "
+	stepCPU     time.Duration // CPU time limit for one client step
+	stackHeader string        // prefix that identifies the job goroutine in a stack dump, such as "goroutine 1 "
 	extraHeap   atomic.Uint64 // bytes that the job may use beyond heapMax
 
-	// current is the activity that is going on, together with its serial number: serial*numActivities + activity. The
-	// serial number tells one long step of the client from many short ones. Both are in one word so that they
-	// change together, without a lock.
+	// current encodes the running activity as serial*numActivities + activity. The serial number distinguishes one long
+	// client step from many short ones. Packing both into one word lets them be updated atomically without a lock.
 	current atomic.Uint64
-	serial  uint64 // the number of activities so far; only the goroutine that runs the jobs uses it
+	serial  uint64 // number of activities started; accessed only by the job goroutine
 }
 
 // start makes w watch the calling goroutine.
@@ -59,7 +59,7 @@ func (w *watchdog) start() {
 	go w.enforceLimits()
 }
 
-// begin announces that the previous activity has ended and a begins. The limits apply to each activity by itself.
+// begin ends the previous activity and starts activity a. Limits apply to each activity separately.
 func (w *watchdog) begin(a activity) {
 	w.serial++
 	w.current.Store(w.serial*uint64(numActivities) + uint64(a))
@@ -70,18 +70,18 @@ func (w *watchdog) allowExtraHeap(bytes uint64) {
 	w.extraHeap.Store(max(w.extraHeap.Load(), bytes))
 }
 
-// enforceLimits runs for ever. If an activity takes too much time or memory, it ends the process.
+// enforceLimits terminates the process if an activity uses too much time or memory. It never returns.
 func (w *watchdog) enforceLimits() {
 	var (
-		cpuBefore time.Duration // the CPU time of the process at the previous tick
+		cpuBefore time.Duration // process CPU time at the previous tick
 
-		timed       uint64        // the value of w.current for the activity that is being timed
-		spent       time.Duration // the time that it has taken
-		heapAtStart uint64        // the size of the heap at the first tick that saw it
+		timed       uint64        // value of w.current for the activity being timed
+		spent       time.Duration // time charged to the activity so far
+		heapAtStart uint64        // heap size when the activity was first observed
 	)
 	for range time.Tick(pollInterval) {
-		// Only a search raises GOMAXPROCS above 1. Its goroutines all use CPU time, and the watched one is charged an
-		// equal share.
+		// During a parallel search, divide the CPU time evenly among the goroutines. For all other jobs, GOMAXPROCS is
+		// 1.
 		cpu := cpuTime()
 		used := (cpu - cpuBefore) / time.Duration(runtime.GOMAXPROCS(0))
 		cpuBefore = cpu
@@ -96,7 +96,7 @@ func (w *watchdog) enforceLimits() {
 		case current != timed: // The job has moved on since the previous tick.
 			timed, spent, heapAtStart = current, 0, heap
 		case doing == inSimulator:
-			if waitsForSearchers.MatchString(w.stack()) { // One of them may be in a deadlock, which uses no CPU time.
+			if waitsForSearchers.MatchString(w.stack()) { // Charge wall time, since a deadlocked searcher uses no CPU.
 				used = pollInterval
 			}
 			spent += used
@@ -108,8 +108,9 @@ func (w *watchdog) enforceLimits() {
 			if stack == "" {
 				exitAfterGoexit()
 			}
-			// A deadlock uses no CPU time, so charge it the time that has passed. But a print blocks too, for as long
-			// as the parent does not read, for example because its own output goes to a pager.
+			// A deadlocked client uses no CPU, so charge it wall time. The exception is a client that may be blocked
+			// printing because the parent is not reading, for example while the parent's own output is piped to a
+			// pager.
 			if blockedState.MatchString(stack) && !isStdoutFull() {
 				used = pollInterval
 			}
@@ -122,31 +123,31 @@ func (w *watchdog) enforceLimits() {
 	}
 }
 
-// exit prints the stack of the goroutine that runs the jobs, and ends the process with the given status. The report
-// imitates a fatal error of the Go runtime, so that cutCrashReport tells it from what the client has printed.
+// exit prints the job goroutine's stack and exits with the given status. The output mimics a Go runtime fatal error so
+// that cutCrashReport can distinguish it from client output.
 func (w *watchdog) exit(status int) {
 	fmt.Fprintf(os.Stderr, "fatal error: limit exceeded\n\n%s\n\n", w.stack())
 	os.Exit(status)
 }
 
-// exitAfterGoexit ends the process after the client has ended the goroutine that runs the jobs, with runtime.Goexit.
-// The parent would otherwise wait for a reply for ever. The message and the status imitate a fatal error of the Go
-// runtime, so that newCrash takes the reason from them.
+// exitAfterGoexit exits the process after the client calls runtime.Goexit on the job goroutine, which would otherwise
+// leave the parent waiting forever. The message and status mimic a Go runtime fatal error so that newCrash can parse
+// them.
 func exitAfterGoexit() {
 	fmt.Fprintln(os.Stderr, "fatal error: runtime.Goexit")
 	os.Exit(exitFatal)
 }
 
-// blockedState matches the stack of a goroutine that is waiting for something.
+// blockedState matches the stack trace of a blocked goroutine.
 var blockedState = regexp.MustCompile(`^goroutine .*\[(chan |select|sleep|sync\.|IO wait|syscall)`)
 
-// waitsForSearchers matches the stack of the first goroutine of a search while it waits for the others to return. The
-// simulator's other waits are no sign of a hang: it may be writing to a parent that has been suspended, for example.
+// waitsForSearchers matches the stack trace of a search's first goroutine while it waits for the others. Blocking
+// elsewhere in the simulator does not indicate a hang; for example, it may be writing to a suspended parent.
 var waitsForSearchers = regexp.MustCompile(`^goroutine .*\[sync\.WaitGroup\.Wait`)
 
-// stack returns the stack of the goroutine that runs the jobs, or "" if that has ended.
+// stack returns the job goroutine's stack trace, or "" if the goroutine has exited.
 func (w *watchdog) stack() string {
-	dump := make([]byte, crashReportMax) // The parent keeps no more than this of what the process prints.
+	dump := make([]byte, crashReportMax) // The parent retains only this much output.
 	dump = dump[:runtime.Stack(dump, true)]
 	for s := range strings.SplitSeq(string(dump), "\n\n") {
 		if strings.HasPrefix(s, w.stackHeader) {

@@ -175,10 +175,10 @@ func TestLongRun(t *testing.T) {
 		p.screenshot("long-" + scheme)
 		require.Equal(t, 2, eval[int](p, `document.querySelectorAll('li.cited').length`))
 		require.Less(t, eval[int](p, countEventsJS), 100)
-		require.Regexp(t, `(?s)of the [\d,]{5,} operations.*granted.*burst of faults.*leader change.*failure`,
+		require.Regexp(t, `(?s)of the [\d,]{5,} operations.*granted.*fault burst.*leader change.*failure`,
 			eval[string](p, `document.querySelector('.plot figcaption').innerText`))
 		const span = `: steps \d+ to \d+, [\d.]+ s to [\d.]+ s`
-		require.Regexp(t, `(?s)Latency .* of the run`+span+`.*Overview of the run`+span+`.*Diagram of the run`+span,
+		require.Regexp(t, `(?s)Latency .* in the run`+span+`.*Overview of the run`+span+`.*Diagram of the run`+span,
 			eval[string](p, `document.body.innerText`))
 		require.Empty(t, eval[[]string](p, labelsOnLanes))
 		p.click("steps ")
@@ -195,7 +195,7 @@ func countByView(run *timeline.Timeline) map[string]int {
 		}
 		counts["everything"]++
 		if e.Causal {
-			counts["what led to it"]++
+			counts["leading to the failure"]++
 		}
 		if e.Client != "" {
 			counts["client "+e.Client]++
@@ -213,7 +213,7 @@ func TestFilterStepAndLink(t *testing.T) {
 	p.click("the original run")
 	require.Contains(t, eval[string](p, `document.querySelector('.strip').textContent`), "0.00")
 	views := countByView(r.Timelines[1])
-	causal := views["what led to it"]
+	causal := views["leading to the failure"]
 	require.Less(t, causal, views["everything"])
 	require.Equal(t, causal, eval[int](p, countEventsJS))
 	for view, want := range views {
@@ -228,7 +228,7 @@ func TestFilterStepAndLink(t *testing.T) {
 	_, err := chromedp.Run(p, chromedp.Poll[bool](fmt.Sprintf(`location.hash === '#%s'`, at)))
 	require.NoError(t, err, "the URL names the current event")
 
-	p.click("what led to it")
+	p.click("leading to the failure")
 	require.Equal(t, causal, eval[int](p, countEventsJS))
 	folds := `document.querySelectorAll('.fold').length`
 	require.NotZero(t, eval[int](p, folds))

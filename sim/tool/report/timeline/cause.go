@@ -10,8 +10,8 @@ import (
 	"ticketing/model/trace"
 )
 
-// causeIndex remembers the latest event about each call, token, owner and connection, so that a new event can be linked
-// to its causes. It refers to events by number; 0 means none.
+// causeIndex tracks the latest event for each call, token, owner and connection, so that new events can be linked to
+// their causes. It refers to events by number; 0 means none.
 type causeIndex struct {
 	count  int // number of events so far
 	latest map[subject]int
@@ -20,10 +20,11 @@ type causeIndex struct {
 
 	step      int64
 	stepStart int // number of the first event of the current step
-	stepInput int // the step's first event that is not an effect of the client
+	stepInput int // first event in the step that is not a client output
 	lastReply int // the latest reply that any client read
 
-	// recentStart is the first event to which the client may still be reacting. It is stepStart unless it has slack.
+	// recentStart is the earliest event that the client may still be reacting to. It equals stepStart for a client that
+	// reacts instantly (has no slack).
 	recentStart int
 }
 
@@ -33,7 +34,7 @@ func newCauseIndex() causeIndex {
 	}
 }
 
-// subject is a key of the index. Its topic defines the meaning of id.
+// subject is a map key in a causeIndex. Its topic determines the meaning of id.
 type subject struct {
 	topic  topic
 	client int16
@@ -44,21 +45,21 @@ type topic uint8
 
 const (
 	// For these topics, id is an operation.
-	lastCall   topic = iota // its call
-	lastFrame               // the latest event about writing its request
-	lastCancel              // its cancellation
+	lastCall   topic = iota // the operation was called
+	lastFrame               // the latest write event for the operation's request
+	lastCancel              // the operation was cancelled
 
 	// For these topics, id is a token.
-	lastGrant   // a caller got the grant
+	lastGrant   // a caller received the grant
 	lastOrphan  // the client queued an orphan release; id 0 stands for any token
 	tokenCommit // the server's latest action on the token
 	tokenReply  // the client read a reply with the token
 
 	// For these topics, id is an owner's number.
 	ownerCommit // the server's latest action on the owner
-	ownerReply  // the first reply with the owner that the client read in a step
+	ownerReply  // the first reply for this owner that the client read in a step
 
-	reordering   // the fault that has reordered the commit or the reply of event id
+	reordering   // the fault that reordered the commit or reply for event number id
 	lastFree     // the lock with key id was freed
 	lastPause    // the process paused, crashed or had its clock set; id is the node's index plus 1, or 0 for a client
 	lastConnEnd  // connection id of the client was closed or ended; id 0 stands for any
@@ -74,7 +75,7 @@ func (x *causeIndex) set(t topic, client int16, id uint64, n int) {
 	x.latest[subject{t, client, id}] = n
 }
 
-// openCalls returns the calls of a client that have no outcome yet, in order.
+// openCalls returns the event numbers of a client's pending calls, in order.
 func (x *causeIndex) openCalls(client int16) []int {
 	var events []int
 	for call, n := range x.open {
@@ -202,8 +203,8 @@ func (x *causeIndex) replyTo(e *trace.Event) int {
 	return cmp.Or(byOwner, byToken)
 }
 
-// recentLoss returns the end of the connection that carried the request of outcome e, if the client may be reacting
-// to that. frame is the latest event about writing the request.
+// recentLoss returns the event that ended the connection carrying e's request, if it is recent enough to have caused
+// outcome e. Otherwise it returns 0. frame is the request's latest write event.
 func (x *causeIndex) recentLoss(e *trace.Event, frame int) int {
 	end := x.get(lastConnEnd, e.Client, x.ids[subject{lastFrame, e.Client, uint64(e.Op)}])
 	if frame == 0 {
@@ -212,7 +213,7 @@ func (x *causeIndex) recentLoss(e *trace.Event, frame int) int {
 	return x.recent(end)
 }
 
-// commit returns the server's latest action on the owner or token that reply e names, or 0.
+// commit returns the server's latest action on the owner or token in reply e, or 0 if there is none.
 func (x *causeIndex) commit(e *trace.Event) int {
 	switch e.Frame {
 	case wire.OpGranted, wire.OpTimedOut, wire.OpBusy:
@@ -284,9 +285,9 @@ func (x *causeIndex) record(e *trace.Event, c *Connection) {
 
 func (x *causeIndex) recordFault(e *trace.Event, c *Connection, n int) {
 	switch e.Fault {
-	case fault.Reorder: // the commit follows
+	case fault.Reorder: // the affected commit is the next event
 		x.set(reordering, trace.None, uint64(n+1), n)
-	case fault.HoldReply: // the commit has come just before
+	case fault.HoldReply: // the affected commit is the previous event
 		x.set(reordering, e.Client, uint64(n-1), n)
 	default:
 		c.lastFault = n
@@ -306,11 +307,11 @@ func (x *causeIndex) recordReply(e *trace.Event, n int) {
 		x.set(lastOrphan, e.Client, e.Token, 0)
 	case wire.OpMoved, wire.OpNotice:
 		x.set(unusedHint, e.Client, 0, n)
-	default: // The other frames neither end an orphan nor give a hint.
+	default: // Other frames neither complete an orphan release nor carry a leader hint.
 	}
 }
 
-// isEffect reports whether events of this kind result from a client's step, and so cannot be its input.
+// isEffect reports whether events of this kind are outputs of a client step rather than inputs to it.
 func isEffect(kind trace.Kind) bool {
 	switch kind {
 	case trace.FrameSent, trace.FrameUnsent, trace.OutcomeReached, trace.DialStarted, trace.FrameWritten,

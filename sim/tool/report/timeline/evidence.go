@@ -10,7 +10,7 @@ import (
 	"ticketing/sim/property"
 )
 
-// explain sets the evidence of a run that did not pass, and marks its excerpt.
+// explain collects the evidence for a run that did not pass and marks the events that led to the failure.
 func (r *Recorder) explain(res *sim.Result) {
 	t := &r.timeline
 	switch f := res.Failure; {
@@ -24,8 +24,9 @@ func (r *Recorder) explain(res *sim.Result) {
 	r.markExcerpt(res)
 }
 
-// plainEvidence returns the evidence of a failure that has only lines of text. The first line points to where the run
-// went wrong. If that is a read of several replies, the others follow the text.
+// plainEvidence returns the evidence for a failure that is described only by text. It links the first line to the event
+// where the run went wrong. If the client read several replies at that point, the remaining replies are appended as
+// further evidence.
 func (r *Recorder) plainEvidence(res *sim.Result) (evidence []Evidence) {
 	for _, text := range res.Evidence {
 		evidence = append(evidence, Evidence{Text: text})
@@ -42,8 +43,13 @@ func (r *Recorder) plainEvidence(res *sim.Result) (evidence []Evidence) {
 	return evidence
 }
 
-// locate returns the event at which the run differs from its repetition, or else the input of the client in the step of
-// the failure, or else the last event up to that step. It returns at least one number, which is 0 if there is no event.
+// locate returns the numbers of the events where the run went wrong. In order of preference, it picks:
+//
+//   - the event at which the run diverged from its repetition;
+//   - the client's input in the failing step;
+//   - the last event in or before that step.
+//
+// If there is no such event, it returns a single 0.
 func (r *Recorder) locate(res *sim.Result) []int {
 	if f := res.Failure; f != nil {
 		for _, d := range f.Differing {
@@ -59,7 +65,7 @@ func (r *Recorder) locate(res *sim.Result) []int {
 		return []int{last}
 	}
 	inputs := []int{n}
-	for ; r.event(n).raw.Kind == trace.ReplyRead && n > 1; n-- { // Any reply of the read may be the fatal one.
+	for ; r.event(n).raw.Kind == trace.ReplyRead && n > 1; n-- { // Any reply in the same read could be the culprit.
 		if e := r.event(n - 1); e.Step == res.Step && e.raw.Kind == trace.ReplyRead {
 			inputs = append(inputs, e.N)
 		}
@@ -72,7 +78,7 @@ func isDiffering(e *trace.Event, f *trace.Failure) bool {
 	return f != nil && slices.ContainsFunc(f.Differing, func(o trace.Event) bool { return sameEvent(e, &o) })
 }
 
-// isInput reports whether e makes the code of a client run. After a crash, that is the code of its next incarnation.
+// isInput reports whether e causes client code to run. A crash counts because it starts the client's next incarnation.
 func isInput(e *trace.Event) bool {
 	switch e.Kind {
 	case trace.AcquireCalled, trace.ReleaseCalled, trace.CancelCalled, trace.CloseCalled, trace.CloseRepeated,
@@ -80,7 +86,7 @@ func isInput(e *trace.Event) bool {
 		trace.ClientCrashed:
 		return true
 	}
-	return e.Kind == trace.FaultInjected && e.Client != trace.None && e.Jump != 0 // The client is told of the jump.
+	return e.Kind == trace.FaultInjected && e.Client != trace.None && e.Jump != 0 // Clock jumps notify the client.
 }
 
 // lastOfStep returns the number of the last event up to and including the given step, or 0.
@@ -92,8 +98,9 @@ func (r *Recorder) lastOfStep(step int64) int {
 	return n
 }
 
-// invariantEvidence returns the event that violates an invariant and the earlier event that it contradicts. For an
-// omission, it returns the event that required a reaction, and adds an event where the reaction was overdue.
+// invariantEvidence returns the event that violated an invariant and the earlier event it contradicts. If the client
+// failed to act, it instead returns the event that required a reaction and a synthetic event marking when the reaction
+// became overdue.
 func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
 	n := r.findLast(r.index.count, func(e *trace.Event) bool {
 		return sameEvent(e, &f.Event)
@@ -119,13 +126,13 @@ func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
 // sameEvent reports whether a and b are the same event of a run.
 func sameEvent(a, b *trace.Event) bool {
 	same := a.Step == b.Step && a.Kind == b.Kind && a.Client == b.Client && a.Conn == b.Conn && a.Offset == b.Offset
-	if a.Kind == trace.FrameWritten { // Its offset identifies it, and the Recorder may have cleared its Op.
+	if a.Kind == trace.FrameWritten { // The offset identifies the frame; the Recorder may have cleared Op.
 		return same
 	}
 	return same && a.Op == b.Op && a.Token == b.Token && a.Outcome == b.Outcome
 }
 
-// addWant appends an event that says what an invariant required of a client, and returns its number.
+// addWant appends a synthetic event describing what the client should have done. It returns the event's number.
 func (r *Recorder) addWant(text string, client int16, causes []int) int {
 	last := r.timeline.Events[len(r.timeline.Events)-1]
 	r.index.count++
@@ -141,8 +148,8 @@ func (r *Recorder) addWant(text string, client int16, causes []int) int {
 	return r.index.count
 }
 
-// fateOf returns the events that show how far a call got that never returns: the call, its latest request, and the
-// latest fault on the connection of that request.
+// fateOf returns the events that show how far a hung call progressed: the call itself, its latest request, and the
+// latest fault on that request's connection.
 func (r *Recorder) fateOf(call int) []int {
 	e := &r.event(call).raw
 	frame := since(call, r.index.get(lastFrame, e.Client, uint64(e.Op)))
@@ -155,15 +162,16 @@ func (r *Recorder) fateOf(call int) []int {
 	return []int{call, frame, fault}
 }
 
-// findRelated returns the event before e that f.Related and f.RelatedStep describe, or 0. Among several, it prefers a
-// direct cause of e, and then the latest with the same owner, token, operation, connection, key or client.
+// findRelated returns the number of an event before e that matches f.Related and f.RelatedStep, or 0 if there is none.
+// If several match, it prefers a direct cause of e, then the latest event with the same owner, token, operation,
+// connection, key or client, in that order.
 func (r *Recorder) findRelated(e *Event, f *trace.Failure) int {
 	described := func(o *trace.Event) bool {
 		if o.Kind.OfClient() && e.raw.Kind.OfClient() && o.Client != e.raw.Client {
-			return false // No client answers for what another has seen.
+			return false // A client is not responsible for another client's events.
 		}
 		if o.LeaderCheck && f.RelatedStep == 0 && e.Lock != "" && !f.Omission {
-			return false // It says nothing about a lock.
+			return false // A leader check is unrelated to any lock.
 		}
 		return o.Kind == f.Related && (f.RelatedStep == 0 || o.Step == f.RelatedStep)
 	}
@@ -200,8 +208,9 @@ func (r *Recorder) findLast(last int, match func(*trace.Event) bool) int {
 	return 0
 }
 
-// historyEvidence returns the returns of the operations that make the history non-linearizable, then the reason. For a
-// lane release, which may never be answered, it cites the request instead, unless the answer itself is the violation.
+// historyEvidence returns the evidence for a non-linearizable history: the return event of each operation involved,
+// followed by the checker's explanation. A release from the client's release lane may never get a reply, so its request
+// is cited instead, unless the reply itself is the violation.
 func (r *Recorder) historyEvidence(res *sim.Result) []Evidence {
 	h := r.History()
 	violations := checker.Check(h).Violations
@@ -219,7 +228,7 @@ func (r *Recorder) historyEvidence(res *sim.Result) []Evidence {
 		}
 		if n := r.stamps[int(cited.Seq)]; n > 0 {
 			evidence = append(evidence, Evidence{Text: r.event(n).Text, Event: n})
-		} else { // it is outside the excerpt
+		} else { // the event is outside the excerpt
 			evidence = append(evidence, Evidence{Text: checked.Evidence[i]})
 		}
 	}

@@ -45,9 +45,9 @@ func TestEvidence(t *testing.T) {
 		{demux.Granted, demux.Busy, "match",
 			"outcome-reached", "reply-read", `contradicts the reply "granted`},
 		{demux.Indeterminate, demux.NotSent, "ends-sent",
-			"outcome-reached", "frame-sent", "accepted a byte"},
+			"outcome-reached", "frame-sent", "accepted at least one byte"},
 		{demux.Indeterminate, demux.TimedOut, "ends-sent",
-			"outcome-reached", "frame-sent", "without a reply"},
+			"outcome-reached", "frame-sent", "before a reply arrived"},
 	} {
 		newCore := func(o demux.Options) (demux.Core, error) {
 			core, err := demux.New(o)
@@ -103,8 +103,8 @@ func TestHistoryEvidence(t *testing.T) {
 	}
 	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: checker.Overlap})
 	require.Equal(t, []Evidence{
-		{Text: "the acquire of caller 0 of client 0 ends: granted, token 7, lease 1000 ms", Event: 2},
-		{Text: "the acquire of caller 0 of client 1 ends: granted, token 8, lease 1000 ms", Event: 4},
+		{Text: "the acquire by caller 0 of client 0 ends: granted, token 7, lease 1000 ms", Event: 2},
+		{Text: "the acquire by caller 0 of client 1 ends: granted, token 8, lease 1000 ms", Event: 4},
 	}, s.Evidence[:2])
 }
 

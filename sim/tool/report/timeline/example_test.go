@@ -23,5 +23,5 @@ func Example() {
 		fmt.Println(t.Run.Title)
 		break
 	}
-	// Output: The client did not treat “timed out” or “not found” as a result.
+	// Output: The client ignored, rejected or misreported a “timed out” or “not found” reply.
 }

@@ -9,20 +9,20 @@ import (
 	"ticketing/sim"
 )
 
-// contextMax is the most events that an excerpt has only because they happened while a call was waiting. A client that
-// dials in vain for a minute would otherwise bury the call.
+// contextMax limits how many events an excerpt includes merely because they happened while a call was waiting. Without
+// a limit, a minute of failed dials would drown out the call itself.
 const contextMax = 24
 
-// markExcerpt sets Event.Causal for the events that the verdict rests on:
+// markExcerpt sets Event.Causal on the events that explain the failure:
 //
 //   - the evidence and its direct causes;
-//   - the lives of the acquires and grants that the violation names;
-//   - the connections of all those events, from the dial to the end, and why they ended;
-//   - the faults that struck any of them;
-//   - the latest preemptions of the client's goroutines;
-//   - the latest of what else happened to the client while the violation built up.
+//   - the lifecycles of the acquires and grants involved in the violation;
+//   - the start and end of each connection these events used, and the reason it ended;
+//   - the faults that affected any of the above;
+//   - the client's most recent goroutine preemptions;
+//   - the client's other recent events leading up to the violation.
 //
-// A run can go on after the step of its violation. Of those events, it marks only the ends of the named lives.
+// If the run continues past the violation, later events are marked only if they end one of the lifecycles involved.
 func (r *Recorder) markExcerpt(res *sim.Result) {
 	var cited []*Event
 	lastStep := res.Step
@@ -52,7 +52,7 @@ func (r *Recorder) markExcerpt(res *sim.Result) {
 		}
 	}
 	for _, e := range events {
-		// Why a call has ended may lie outside its life, such as in the cancellation of another.
+		// A call can end for a reason outside its own lifecycle, such as another call's cancellation.
 		if e.isEvidence || e.lives.named() && e.raw.Kind == trace.OutcomeReached {
 			r.mark(e.Causes...)
 		}
@@ -73,8 +73,8 @@ func (r *Recorder) markExcerpt(res *sim.Result) {
 	}
 }
 
-// markDiffering names the calls and marks the dials that the differing events of two runs refer to, as far as this run
-// has them up to event last.
+// markDiffering adds context for the events at which two runs diverged: it implicates their calls and marks their
+// connections' dials. It searches only up to event number last.
 func (r *Recorder) markDiffering(differing []trace.Event, last int) {
 	for _, d := range differing {
 		r.nameCall(last, d.Client, d.Op)
@@ -84,8 +84,8 @@ func (r *Recorder) markDiffering(differing []trace.Event, last int) {
 	}
 }
 
-// mark adds events to the excerpt, ignoring the number 0. A frame that is read comes with its write, which says
-// whether it is forged, and with the read that has split it.
+// mark adds the numbered events to the excerpt, ignoring 0. For a reply read, it also marks the write, which shows
+// whether the reply was forged, and any earlier partial read of the same frame.
 func (r *Recorder) mark(numbers ...int) {
 	for _, n := range numbers {
 		if n == 0 {
@@ -99,12 +99,13 @@ func (r *Recorder) mark(numbers ...int) {
 	}
 }
 
-// nameLives marks the lives that the violation is about. f is nil for a failure that no event shows.
+// implicateLifecycles flags the lifecycles involved in the violation. f is nil if the failure is not tied to a specific
+// event.
 func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
 	first := cited[0]
 	first.lives.name()
 	if first.raw.Kind == trace.OutcomeReached || first.raw.Kind == trace.ConnClosed {
-		for _, n := range first.Causes { // The client may have reacted to what was meant for another call.
+		for _, n := range first.Causes { // The client may have reacted to input meant for another call.
 			if cause := r.event(n); cause.Step == first.Step {
 				cause.lives.name()
 			}
@@ -112,7 +113,7 @@ func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
 	}
 
 	if f == nil && (first.raw.Kind == trace.WriteEnded || first.raw.Kind == trace.ConnEnded) {
-		for _, e := range events[r.lastOfStep(first.Step-1):first.N] { // These are the frames of the write that ends.
+		for _, e := range events[r.lastOfStep(first.Step-1):first.N] { // Find the frames in the write that just ended.
 			if e.raw.Kind.OfFrame() && e.Connection == first.Connection {
 				e.lives.name()
 			}
@@ -125,7 +126,8 @@ func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
 			related = e.Causes
 		}
 		for _, n := range related {
-			// If only its kind is known, an event of the client may be merely the latest of that kind.
+			// If the failure specifies only the related event's kind, the client event we found may be a coincidental
+			// match. Implicate it only if it has the same owner.
 			o := r.event(n)
 			if f == nil || f.RelatedStep != 0 || o.Node != "" || o.Owner != "" && o.Owner == first.Owner {
 				o.lives.name()
@@ -141,7 +143,7 @@ func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
 		}
 	}
 
-	// Two rounds lead from an acquire to its grant and on to another acquire that has the same token.
+	// Propagate in two passes: from an acquire to its grant, then to any other acquire that received the same token.
 	for range 2 {
 		for _, e := range events {
 			if e.lives.named() {
@@ -151,7 +153,8 @@ func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
 	}
 }
 
-// nameCall names the life of the latest call op of a client up to event last. It does nothing if op is 0.
+// implicateCall flags the lifecycle of the client's latest call with ID op, searching up to event number last. It does
+// nothing if op is 0.
 func (r *Recorder) nameCall(last int, client int16, op trace.OpID) {
 	n := r.findLast(last, func(e *trace.Event) bool { return isCall(e.Kind) && e.Client == client && e.Op == op })
 	if op != 0 && n > 0 {
@@ -163,13 +166,13 @@ func isCall(kind trace.Kind) bool {
 	return kind == trace.AcquireCalled || kind == trace.ReleaseCalled || kind == trace.CloseCalled
 }
 
-// A wait lasts from a call to its outcome, or from a request to its reply or the end of its connection.
+// A wait is the interval from a call to its outcome, or from a request to its reply or the end of its connection.
 type wait struct {
 	from *Event
 	to   int // number of the last event
 }
 
-// waits returns the waits of the calls and requests that are marked so far.
+// waits returns the wait interval of each call and request marked so far.
 func (r *Recorder) waits(events []*Event) (all []wait) {
 	for _, e := range events {
 		if !e.Causal {
@@ -194,7 +197,8 @@ func (r *Recorder) waits(events []*Event) (all []wait) {
 	return all
 }
 
-// endsWait reports whether e is the outcome of the call, or a reply to the request, in from.
+// endsWait reports whether e ends the wait that began with from. An outcome ends a call's wait, and a reply ends a
+// request's wait.
 func endsWait(e, from *Event) bool {
 	if isCall(from.raw.Kind) {
 		return e.raw.Kind == trace.OutcomeReached && e.Client == from.Client && e.raw.Op == from.raw.Op
@@ -208,9 +212,9 @@ func endsWait(e, from *Event) bool {
 	return e.lives.grant == from.lives.grant
 }
 
-// markConnections marks the beginning and the end of each connection that has a marked event, and for the
-// clients of the evidence also what ended it. If the evidence is a Close, it does the same for the client's last
-// connection, which Close has to wait for.
+// markConnections marks the start and end of each connection that has a marked event. For clients cited in the
+// evidence, it also marks the reason the connection ended. If the evidence is a Close call, it includes the client's
+// last connection, because Close must wait for that connection to end.
 func (r *Recorder) markConnections(events, cited []*Event) {
 	used := map[int]bool{}
 	for _, e := range events {
@@ -240,8 +244,8 @@ func (r *Recorder) markConnections(events, cited []*Event) {
 	}
 }
 
-// markContext marks the latest events that belong to no life, and that concern the client of the evidence while the
-// violation builds up. Examples are its other dials, leader checks, hints, pauses and elections.
+// markContext marks recent background events that affected the cited client in the lead-up to the violation but belong
+// to no acquire or grant. Examples include other dials, leader checks, leader hints, pauses and elections.
 func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Failure) {
 	first, last := cited[0], cited[len(cited)-1]
 	from := first.N
@@ -249,7 +253,7 @@ func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Fa
 		from--
 	}
 	for _, e := range cited {
-		if !e.lives.named() { // A life has its own waits, and may have ended long ago.
+		if !e.lives.named() { // Lifecycles may have ended long ago; their waits are handled below.
 			from = min(from, e.N)
 		}
 	}
@@ -259,9 +263,9 @@ func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Fa
 		}
 	}
 	switch {
-	case first.raw.Kind == trace.DialStarted: // A dial is too early, or goes to the wrong node, in view of the earlier.
+	case first.raw.Kind == trace.DialStarted: // Earlier dials show why this one is too early or targets the wrong node.
 		from = 1
-	case f == nil && first.raw.Kind == trace.TimerFired: // The trace does not say what the timer was set for.
+	case f == nil && first.raw.Kind == trace.TimerFired: // The trace does not record why the timer was set.
 		from = 1
 	case first.lives == (lives{}) && first.Connection != 0:
 		from = min(from, max(1, r.timeline.Connections[first.Connection-1].Dialled))
@@ -270,13 +274,13 @@ func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Fa
 	left := contextMax
 	for _, e := range slices.Backward(events[from-1:]) {
 		ours := e.Client == "" || e.Client == first.Client || e.Client == last.Client
-		// All that the client reads and does in the step of the violation is one reaction, for whichever calls.
-		reaction := e.raw.Kind.OfClient() || e.raw.Kind == trace.Nothing // The timeline adds events without a kind.
+		// Include everything the client read and did in the violating step, regardless of which call it was for.
+		reaction := e.raw.Kind.OfClient() || e.raw.Kind == trace.Nothing // Synthetic events have no trace kind.
 		sameStep := (e.Step == first.Step || e.Step == last.Step && last.Kind == kindWant) && e.Client != "" && reaction
 		if e.raw.Kind == trace.OutcomeReached && first.raw.Kind == trace.OutcomeReached {
-			sameStep = false // The end of a connection ends many calls, and each has its own verdict.
+			sameStep = false // A lost connection ends many calls, but each is checked independently.
 		}
-		// An omission can show in what goes on meanwhile, as when acquires are written before an orphan's release.
+		// If the client failed to act, show what it did instead, such as writing acquires before releasing an orphan.
 		meanwhile := f != nil && f.Omission && e.N > first.N && e.raw.Kind == f.Related
 		if e.Causal || !ours || !sameStep && !meanwhile && !r.isContext(e) {
 			continue
@@ -291,14 +295,14 @@ func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Fa
 	}
 }
 
-// isContext reports whether e can bear on any call of its client, or on those of every client if it has none. Of the
-// frames, only the client's side counts.
+// isContext reports whether e is a background event that could affect any of its client's calls, or any client's calls
+// if e is not tied to a client. Frame events count only on the client side.
 func (r *Recorder) isContext(e *Event) bool {
 	switch e.raw.Kind {
 	case trace.FrameWritten, trace.ReplyRead:
 		return e.lives == (lives{}) || r.isAltered(e)
 	case trace.FaultInjected:
-		// The others strike one call or frame, and come with that if it is marked.
+		// Only node and connection faults count. A fault that affects a single call or frame is marked along with it.
 		f := e.raw.Fault
 		ofNode := f.In(fault.LeaderChanges) || f.In(fault.BrokenNodes) || f == fault.SlowNode
 		return ofNode || e.Connection != 0 && !f.In(fault.Reordering) && !f.AltersFrames()
@@ -322,12 +326,12 @@ func (r *Recorder) isAltered(e *Event) bool {
 	return m.Origin != "" || len(r.event(m.Sent).raw.Data) > 0 && e.lives == (lives{})
 }
 
-// markFaultsInStep marks the faults that have struck a marked commit or a marked event of a connection. It also marks
-// what such a fault has made a node write in place of a reply.
+// markFaultsInStep marks faults that affected a marked commit or connection event in the same step. It also marks any
+// altered bytes that such a fault made a node write instead of a normal reply.
 func markFaultsInStep(events []*Event, waits []wait) {
 	type place struct {
 		step       int64
-		connection int // 0 stands for the node, because a commit has no connection, and neither have some faults
+		connection int // 0 means the node itself, since commits and some faults have no connection
 	}
 	struck := map[place]bool{}
 	for _, e := range events {
@@ -338,7 +342,7 @@ func markFaultsInStep(events []*Event, waits []wait) {
 			struck[place{e.Step, 0}] = true
 		}
 	}
-	requested := map[int]bool{} // the connections of the marked requests
+	requested := map[int]bool{} // connections that carry a marked request
 	for _, w := range waits {
 		requested[w.from.Connection] = w.from.Connection != 0
 	}
@@ -347,15 +351,16 @@ func markFaultsInStep(events []*Event, waits []wait) {
 		altered := e.raw.Kind == trace.ReplyWritten && (len(e.raw.Data) > 0 || e.raw.Frame == wire.OpNone)
 		switch {
 		case e.raw.Kind != trace.FaultInjected && !altered:
-		case e.Connection == 0 && e.raw.Fault.Row().Per == fault.Turn: // The nemesis has several in one step.
+		case e.Connection == 0 && e.raw.Fault.Row().Per == fault.Turn: // Nemesis faults may share a step by chance.
 		case struck[place{e.Step, e.Connection}], struck[place{e.Step, 0}] && requested[e.Connection]:
 			e.Causal = true
 		}
 	}
 }
 
-// markSwitches marks the latest preemptions of goroutines in the clients of the evidence, or in any client if that
-// names none. The damage of a race can show long afterwards, so their age does not matter. A shrunk run has few.
+// markSwitches marks the latest goroutine preemptions in the clients cited in the evidence, or in all clients if none
+// is cited. There is no age limit, because the effects of a race can surface much later. A shrunk run contains only a
+// few preemptions anyway.
 func markSwitches(events, cited []*Event) {
 	const switchesMax = 8
 	anyClient := !slices.ContainsFunc(cited, func(e *Event) bool { return e.Client != "" })
@@ -371,7 +376,7 @@ func markSwitches(events, cited []*Event) {
 	}
 }
 
-// markFaultsOnWire marks the latest faults that have struck a connection while a marked request waited on it.
+// markFaultsOnWire marks the latest faults injected into a connection while a marked request was waiting on it.
 func (r *Recorder) markFaultsOnWire(events []*Event, waits []wait) {
 	left := contextMax
 	for _, e := range slices.Backward(events) {

@@ -98,15 +98,15 @@ func TestFrameThatMatchesNoCall(t *testing.T) {
 	}
 	otherKey := func(m *wire.Message) { m.Key = []byte(strings.Repeat("?", len(m.Key))) }
 	for want, edit := range map[string]func(*wire.Message){
-		`the acquire of caller .* in its owner`: only(wire.OpAcquire, func(m *wire.Message) { m.Owner += 50 }),
+		`the acquire by caller .* in its owner`: only(wire.OpAcquire, func(m *wire.Message) { m.Owner += 50 }),
 		`the frame names the unknown key "\?`:   only(wire.OpAcquire, otherKey),
 		`in its key: .* the unknown key "\?`:    only(wire.OpRelease, otherKey),
-		`the release of caller .* in its token`: only(wire.OpRelease, func(m *wire.Message) { m.Token += 50 }),
+		`the release by caller .* in its token`: only(wire.OpRelease, func(m *wire.Message) { m.Token += 50 }),
 		`writes a malformed frame "A\\x00`:      only(wire.OpAcquire, func(m *wire.Message) { m.Key[0] = ' ' }),
-		`has written an incomplete frame`: only(wire.OpAcquire, func(m *wire.Message) {
+		`wrote an incomplete frame`: only(wire.OpAcquire, func(m *wire.Message) {
 			m.Key = []byte(string(m.Key) + "x") // The line feed no longer fits.
 		}),
-		`the acquire of caller .* in its op`: only(wire.OpAcquire, func(m *wire.Message) {
+		`the acquire by caller .* in its op`: only(wire.OpAcquire, func(m *wire.Message) {
 			*m = wire.Message{Op: wire.OpRelease, Key: m.Key, Token: 1 << 40}
 		}),
 	} {
@@ -149,7 +149,7 @@ func (s *script) add(events ...trace.Event) (last trace.Event) {
 	return last
 }
 
-// acquire emits the life of an acquire with the given owner. The token of its grant is the same number.
+// acquire emits the lifecycle of an acquire with the given owner. The token of its grant is the same number.
 func (s *script) acquire(n uint64) {
 	owner := trace.Owner{N: n}
 	s.add(

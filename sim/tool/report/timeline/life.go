@@ -7,15 +7,16 @@ import (
 	"ticketing/model/trace"
 )
 
-// A life is all that happens to one acquire or to one grant. That of an acquire has the call, its frames, the server's
-// commits, the replies and the outcome. That of a grant has every event with its token, and the calls that release it.
+// A lifecycle groups the events of one acquire or one grant. For an acquire, these are the call, its frames, the
+// server's commits, the replies and the outcome. For a grant, they are the events that carry its token and the calls
+// that release it.
 type life struct {
 	over  bool // the acquire has returned, or the server has freed the lock
-	named bool // the violation is about it
+	named bool // the acquire or grant is involved in the violation
 }
 
-// lives holds the lives that one event belongs to. Either may be nil. A commit, reply or outcome that grants a lock
-// belongs to both, and so links an acquire with its grant.
+// lifecycles holds the acquire and grant lifecycles that an event belongs to. Either may be nil. A commit, reply or
+// outcome that grants a lock belongs to both, which links the acquire to its grant.
 type lives struct{ acquire, grant *life }
 
 func (l lives) named() bool {
@@ -34,14 +35,14 @@ func (l lives) name() {
 	}
 }
 
-// A lifeIndex assigns events to lives.
+// A lifecycleIndex assigns events to lifecycles.
 type lifeIndex struct {
 	calls  map[callKey]lives // the latest call with each ID
 	owners map[trace.Owner]*life
 	grants map[grantKey]*life
 }
 
-// A grantKey identifies a grant. With the key trace.None, it stands for the latest that has the token.
+// A grantKey identifies a grant. If key is trace.None, it refers to the latest grant with that token on any lock.
 type grantKey struct {
 	key   int16
 	token uint64
@@ -53,10 +54,14 @@ type callKey struct {
 }
 
 func newLifeIndex() lifeIndex {
-	return lifeIndex{calls: map[callKey]lives{}, owners: map[trace.Owner]*life{}, grants: map[grantKey]*life{}}
+	return lifeIndex{
+		calls:  map[callKey]lives{},
+		owners: map[trace.Owner]*life{},
+		grants: map[grantKey]*life{},
+	}
 }
 
-// add returns the lives of the next event.
+// add indexes e and returns the lifecycles it belongs to. Events must be added in trace order.
 func (x *lifeIndex) add(e *trace.Event) (l lives) {
 	call := callKey{e.Client, e.Op}
 	if e.Token != 0 && !e.LeaderCheck {
@@ -70,7 +75,7 @@ func (x *lifeIndex) add(e *trace.Event) (l lives) {
 	case e.Kind == trace.ReleaseCalled:
 		x.calls[call] = l
 	case e.Kind == trace.OutcomeReached && x.calls[call].acquire != nil && x.calls[call].acquire.over:
-		delete(x.calls, call) // The ID is in use again, by a call that a long run has forgotten.
+		delete(x.calls, call) // The ID was reused by a call whose start was dropped from the window.
 	case e.Kind == trace.CancelCalled, e.Kind == trace.OutcomeReached:
 		l.acquire = x.calls[call].acquire
 		l.grant = cmp.Or(x.calls[call].grant, l.grant)
@@ -78,7 +83,7 @@ func (x *lifeIndex) add(e *trace.Event) (l lives) {
 		if a := x.calls[call].acquire; a != nil && !a.over {
 			x.owners[e.Owner] = a
 		} else if x.owners[e.Owner] == nil {
-			x.owners[e.Owner] = &life{over: true} // It matches no call, and so will get no outcome.
+			x.owners[e.Owner] = &life{over: true} // The frame matches no call, so no outcome will follow.
 		}
 		l.acquire = x.owners[e.Owner]
 	case e.Owner.Client != trace.None:
@@ -94,8 +99,9 @@ func (x *lifeIndex) add(e *trace.Event) (l lives) {
 	return l
 }
 
-// grant returns the life of the token in e. A forged reply can pair a token with another lock, whose holder has
-// nothing to do with it. An outcome names no lock, and a frame may name an unknown one.
+// grant returns the lifecycle of the grant that e refers to. Grants are indexed by lock and token, because a forged
+// reply can pair a token with an unrelated lock. They are also indexed by token alone, because outcomes do not name a
+// lock and a frame may name an unknown one.
 func (x *lifeIndex) grant(e *trace.Event) *life {
 	l := cmp.Or(x.grants[grantKey{e.Key, e.Token}], &life{})
 	x.grants[grantKey{e.Key, e.Token}] = l

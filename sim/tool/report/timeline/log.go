@@ -8,26 +8,26 @@ import (
 )
 
 const (
-	// LogLinesMax is the most lines of the clients' logs that a timeline has. If there are more, it has the latest.
+	// LogLinesMax is the maximum number of client log lines in a timeline. Older lines are dropped.
 	LogLinesMax = 10_000
-	// causalLogLinesMax is how many of them a counterexample shows.
+	// causalLogLinesMax is the maximum number of log lines shown in a counterexample.
 	causalLogLinesMax = 20
 )
 
-// Stacks shows what the goroutines of a guest are doing.
+// Stacks holds a guest client's goroutine stack traces.
 type Stacks struct {
 	Client string   `json:"client"`
-	Step   int64    `json:"step"`  // the stacks are those after this step
+	Step   int64    `json:"step"`  // the stacks were captured after this step
 	Lines  []string `json:"lines"` // nil if the client has crashed
 }
 
-// A logWindow counts the lines of the clients' logs in a recording.
+// A logWindow counts client log lines so that the Recorder can enforce LogLinesMax.
 type logWindow struct {
-	added   int // since they were last counted
-	dropped int // because of LogLinesMax
+	added   int // lines added since the last trim
+	dropped int // total lines dropped
 }
 
-// Log adds a line that was printed after the latest event of the run, and that has not come as an event itself.
+// Log adds a printed line after the latest recorded event. Use it for output that is not already part of the trace.
 func (r *Recorder) Log(line trace.LogLine) {
 	if e := line.Event(); e.Step <= r.lastStep {
 		r.add(stamped{Event: *e})
@@ -35,7 +35,8 @@ func (r *Recorder) Log(line trace.LogLine) {
 	}
 }
 
-// limitLog notes that e was recorded, and keeps the lines of logs in memory below twice [LogLinesMax].
+// limitLog counts e if it is a log line, and periodically trims the log to keep fewer than twice [LogLinesMax] lines in
+// memory.
 func (r *Recorder) limitLog(e *trace.Event) {
 	if e.Kind != trace.ClientLogged {
 		return
@@ -45,7 +46,7 @@ func (r *Recorder) limitLog(e *trace.Event) {
 	}
 }
 
-// forgetLog keeps only the latest LogLinesMax lines of the clients' logs.
+// trimLog drops all but the latest LogLinesMax client log lines.
 func (r *Recorder) forgetLog() {
 	excess := -LogLinesMax
 	for i := range r.recent {
@@ -63,7 +64,7 @@ func (r *Recorder) forgetLog() {
 	})
 }
 
-// logLine renders a line of a log. It gets no number and is the cause of nothing.
+// logLine renders a log line as an unnumbered event, which is never linked as a cause.
 func logLine(e *trace.Event) Event {
 	v := Detail(e)
 	v.Client = hostName(e.Client)
@@ -71,8 +72,8 @@ func logLine(e *trace.Event) Event {
 	return v
 }
 
-// markLog marks the lines of the logs that belong in a counterexample: the last ones before the failure, of the clients
-// that it is about.
+// markLog marks the log lines to show in a counterexample: the last few that the clients involved printed before the
+// failure.
 func (r *Recorder) markLog(res *sim.Result) {
 	r.timeline.Run.LogDropped = r.log.dropped
 	if res.Verdict == sim.Pass {
@@ -80,7 +81,7 @@ func (r *Recorder) markLog(res *sim.Result) {
 	}
 
 	lastStep := res.Step
-	if res.Failure != nil && res.Failure.QuotesLog { // The report of a crash would displace all that led to it.
+	if res.Failure != nil && res.Failure.QuotesLog { // Skip the crash dump, which would crowd out earlier lines.
 		lastStep--
 	}
 	lines := r.timeline.Select(func(e *Event) bool {

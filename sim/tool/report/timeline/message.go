@@ -31,7 +31,8 @@ func (c *Connection) stream(toNode bool) *stream {
 	return &c.replies
 }
 
-// trackMessage updates the message that event e, with number n, writes or reads. It returns that message, or nil.
+// trackMessage creates or updates the message written or read by e, which is event number n. It returns the message, or
+// nil if there is none.
 func (r *Recorder) trackMessage(e *trace.Event, c *Connection, n int) *Message {
 	t := &r.timeline
 	s := c.stream(e.Kind != trace.ReplyWritten && e.Kind != trace.ReplyRead)
@@ -92,9 +93,10 @@ var commitKinds = map[wire.Op]trace.Kind{
 // origin classifies reply e for Message.Origin by comparing it with what the server did in this step.
 func (r *Recorder) origin(e *trace.Event, c *Connection) string {
 	n := r.index.inStep(r.index.commit(e))
-	// The release of an unknown key has no commit in the trace, so the latest action on its token is the request.
+	// Releasing an unknown key leaves no commit in the trace, so the token's latest event is the server's read.
 	if n == 0 || r.event(n).raw.Kind == trace.RequestRead {
-		// Without a commit, a well-formed reply is honest unless it is the first one after a Byzantine fault.
+		// With no commit to compare against, assume that a well-formed reply is genuine unless it is the first one
+		// after a Byzantine fault.
 		last := r.index.inStep(c.lastFault)
 		forged := last > 0 && r.event(last).raw.Fault.In(fault.Byzantine) && !r.replied[last]
 		if e.Frame != wire.OpNone && !forged {
@@ -128,8 +130,8 @@ func (r *Recorder) trackArrival(e *trace.Event, c *Connection) {
 	}
 }
 
-// deliver records that a stream has arrived up to end. The messages that are now complete get the given fate until they
-// are read.
+// deliver records that the bytes of s up to offset end have arrived. It assigns fate to each newly completed message; a
+// later read overrides that fate.
 func (r *Recorder) deliver(s *stream, end uint64, fate Fate) {
 	s.arrived = end
 	for ; s.next < len(s.spans) && s.spans[s.next].end <= s.arrived; s.next++ {
@@ -139,18 +141,19 @@ func (r *Recorder) deliver(s *stream, end uint64, fate Fate) {
 	}
 }
 
-// fateNotes are appended to the sentence of the event that wrote a message.
+// fateNotes holds the note to append to a message's write event for each abnormal fate.
 var fateNotes = map[Fate]string{
 	Ignored:  "it arrives but is not read",
 	Late:     "it arrives after the client has closed the connection",
 	Lost:     "it never arrives",
-	Cut:      "only its beginning arrives",
-	Unsent:   "no byte of it is sent",
+	Cut:      "only part of it arrives",
+	Unsent:   "none of it is sent",
 	InFlight: "it is still in flight at the end of the run",
 }
 
-// finishMessages decides the fate of the messages that did not arrive, and notes every unusual fate in the text. A run
-// that has crashed does not say what was in flight, so its messages are lost only if their connection is broken.
+// finishMessages assigns a fate to each message that never fully arrived and notes abnormal fates in the event text. A
+// crashed run does not report which bytes were in flight, so its messages count as lost only if their connection ended
+// or suffered a fault.
 func (r *Recorder) finishMessages(crashed bool) {
 	t := &r.timeline
 	for _, c := range t.Connections {

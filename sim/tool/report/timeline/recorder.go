@@ -16,7 +16,7 @@ import (
 	"ticketing/sim/tool/replay"
 )
 
-// Of replays a file and returns the timeline of that run, even if the run departs from the recorded draws.
+// Of replays a file and returns the resulting timeline, even if the run diverges from the recording.
 func Of(runner replay.Runner, f *replay.File) *Timeline {
 	r := NewRecorder(f)
 	_, res, _ := f.Replay(runner, r.Config(sim.Config{}))
@@ -27,7 +27,7 @@ func Of(runner replay.Runner, f *replay.File) *Timeline {
 // once.
 type Recorder struct {
 	window
-	lastStep int64 // later events are left out
+	lastStep int64 // events after this step are not recorded
 	log      logWindow
 
 	timeline  Timeline
@@ -41,11 +41,11 @@ type Recorder struct {
 
 	conns   map[connKey]int // indices into timeline.Connections
 	keys    map[int16]bool  // the keys that occur in events
-	named   map[Name]bool   // the entries of the legend
+	named   map[Name]bool   // names already in the legend
 	replied map[int]bool    // commits and Byzantine faults whose reply has been written
 
 	history *recorder.Recorder
-	stamps  map[int]int // the number of the event that has a sequence number in the history
+	stamps  map[int]int // maps history sequence numbers to event numbers
 }
 
 // connKey identifies a connection in the trace.
@@ -57,7 +57,7 @@ type connKey struct {
 
 func connKeyOf(e *trace.Event) connKey { return connKey{e.Client, e.Incarnation, e.Conn} }
 
-// NewRecorder returns an empty Recorder for a replay of f, which says where to expect the failure. f may be nil.
+// NewRecorder returns an empty Recorder for a replay of f. It uses f, which may be nil, to predict the failing step.
 func NewRecorder(f *replay.File) *Recorder {
 	var w window
 	if f != nil {
@@ -81,8 +81,8 @@ func NewRecorder(f *replay.File) *Recorder {
 	}
 }
 
-// Config returns base with callbacks that record the run. The callbacks of base are still called. The run ends at
-// its first failure, which is the one that the timeline explains.
+// Config returns a copy of base with callbacks that record the run. Any callbacks already in base are still called. The
+// run stops at its first failure, which the timeline then explains.
 func (r *Recorder) Config(base sim.Config) sim.Config {
 	config := base
 	config.FailFast = true
@@ -111,7 +111,7 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 // Step returns the step of the latest event so far.
 func (r *Recorder) Step() int64 { return r.step }
 
-// Timeline returns the timeline of the recorded run, which has the given result.
+// Timeline builds the timeline of the recorded run. res is the run's result.
 func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	r.slide(StepsMax)
 	r.forgetLog()
@@ -124,7 +124,7 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 			r.observeStamped(e)
 		case known && e.isArrival():
 			r.trackArrival(&e.Event, r.connection(&e.Event))
-		default: // It may reuse the ID of a call that is needed.
+		default: // Index omitted events too, because they may reuse the ID of a call that we keep.
 			r.lives.add(&e.Event)
 		}
 	}
@@ -180,8 +180,8 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	return t
 }
 
-// neededEarlier reports for each of the earlier events whether the verdict rests on it. To find out, it explains the
-// failure with all of them, on a Recorder of its own.
+// neededEarlier reports, for each event in r.earlier, whether it is needed to explain the failure. It finds out by
+// analyzing all retained events with a scratch Recorder.
 func (r *Recorder) neededEarlier() []bool {
 	if r.result.Verdict == sim.Pass || len(r.earlier) == 0 {
 		return nil
@@ -200,7 +200,7 @@ func (r *Recorder) neededEarlier() []bool {
 	for i := range needed {
 		e := &whole.timeline.Events[i]
 		needed[i] = needed[i] || e.Causal
-		// Without its read, a message would seem to have been ignored.
+		// Keep the event that read the message too, or the message would appear to have been ignored.
 		if e.Causal && e.Message > 0 {
 			if read := whole.timeline.Messages[e.Message-1].Read; read > 0 && whole.positions[read-1] < len(needed) {
 				needed[whole.positions[read-1]] = true
@@ -217,7 +217,7 @@ func (r *Recorder) observeStamped(e *stamped) {
 	}
 }
 
-// lockName returns the entry of Run.Locks for a key.
+// lockName returns the Run.Locks entry for a key.
 func lockName(index int16, key string) Name {
 	name := Name{Name: trace.KeyText(index), Full: key}
 	if name.Name != key {
@@ -226,8 +226,8 @@ func lockName(index int16, key string) Name {
 	return name
 }
 
-// History returns the calls and returns of the recorded run, which must be over. It is complete only if
-// the Config had no EventsFrom.
+// History returns the recorded calls and returns. Call it only after the run ends. The history is incomplete if
+// Config.EventsFrom was set.
 func (r *Recorder) History() *model.History {
 	r.history.Stop(r.now)
 	return r.history.History()
@@ -238,7 +238,7 @@ func Detail(e *trace.Event) Event {
 	return Event{Step: e.Step, At: int64(e.At), Kind: e.Kind.String(), Text: e.String(), raw: *e}
 }
 
-// observe appends an event of the trace to the timeline.
+// observe appends a trace event to the timeline.
 func (r *Recorder) observe(raw trace.Event) {
 	e := &raw
 	x := &r.index
@@ -255,7 +255,8 @@ func (r *Recorder) observe(raw trace.Event) {
 	case e.Kind == trace.BytesArrived, e.Kind == trace.BytesReceived:
 		r.trackArrival(e, c)
 	case e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease:
-		// If both the client and a caller release a token on one connection, the client goes first (rule order).
+		// If a token is released both as an orphan and by a caller on the same connection, attribute the first frame to
+		// the client itself, because orphan releases are written first (rule order).
 		if x.get(lastOrphan, e.Client, e.Token) > 0 && !slices.Contains(c.orphans, e.Token) {
 			c.orphans = append(c.orphans, e.Token)
 			e.Op = 0
@@ -294,23 +295,23 @@ func (r *Recorder) observe(raw trace.Event) {
 	r.addToLegend(trace.NumberText(uint64(e.Conn)), strconv.FormatUint(uint64(e.Conn), 10))
 }
 
-// matters reports whether the detail e, on connection c, gets a number in this run.
+// matters reports whether the detail e on connection c is important enough in this run to become a numbered event.
 func (r *Recorder) matters(e *trace.Event, c *Connection) bool {
 	res := &r.result
 	switch {
 	case r.index.startsPartialFrame(e):
 		return true
-	case e.Kind == trace.ReplyRead && c.replies.messageAt[e.Offset] > 0: // its write was no detail
+	case e.Kind == trace.ReplyRead && c.replies.messageAt[e.Offset] > 0: // the matching write is numbered
 		return true
 	case (e.Kind == trace.RequestRead || e.Kind == trace.FrameUnsent) && c.requests.messageAt[e.Offset] > 0: // likewise
 		return true
-	case e.Kind == trace.TimerFired && res.Property == property.Livelock: // it may be all that happens
+	case e.Kind == trace.TimerFired && res.Property == property.Livelock: // a livelock may consist only of timers
 		return true
 	case !res.Fails() || res.Step == 0:
 		return false
 	}
 
-	// A client can go wrong over a timer, a keep-alive, or the way in which bytes are split into reads.
+	// Minor events can trigger client bugs too: a timer, a keep-alive, or the way bytes are split across reads.
 	canMislead := e.Kind == trace.TimerFired || e.Kind == trace.ReplyRead || e.Kind == trace.FaultInjected
 	f := res.Failure
 	if f == nil || f.Event.Kind == trace.Nothing {
@@ -326,7 +327,7 @@ func (r *Recorder) matters(e *trace.Event, c *Connection) bool {
 	return related || sameEvent(e, &f.Event) || canMislead && (e.Step == res.Step || e.Step == f.Event.Step)
 }
 
-// advanceRecent moves the start of the recent events past those that are older than the client's slack.
+// advanceRecent advances recentStart past events older than the client's slack (its maximum reaction time).
 func (r *Recorder) advanceRecent(now trace.Time) {
 	x := &r.index
 	for x.recentStart < x.stepStart && r.event(x.recentStart).At <= int64(now-r.header.Traits.Slack) {
@@ -351,7 +352,8 @@ func (r *Recorder) addToLegend(short, full string) {
 	}
 }
 
-// connection returns the connection of e, adding it if it is new. If e has none, it returns a placeholder with ID 0.
+// connection returns e's connection, adding it if it is new. If e has no connection, it returns a placeholder with ID
+// 0.
 func (r *Recorder) connection(e *trace.Event) *Connection {
 	if e.Conn == 0 {
 		return &Connection{}
@@ -388,7 +390,7 @@ func (c *Connection) record(kind trace.Kind, n int) {
 	}
 }
 
-// setFields copies the fields that e has into their JSON form.
+// setFields fills in v's JSON fields from the trace event e.
 func (v *Event) setFields(e *trace.Event) {
 	v.Client = hostName(clientOf(e))
 	v.Node = hostName(e.Node)
@@ -417,7 +419,7 @@ func (v *Event) setFields(e *trace.Event) {
 		}
 	case trace.ConnClosed:
 		v.Reason = e.Reason.String()
-	case trace.ProcessResumed, trace.BytesLost: // they follow from a fault
+	case trace.ProcessResumed, trace.BytesLost: // consequences of a fault are displayed as faults
 		v.Fault = v.Kind
 	}
 	if e.Fault != fault.None {
@@ -425,7 +427,7 @@ func (v *Event) setFields(e *trace.Event) {
 	}
 }
 
-// clientOf returns the client that e concerns. A commit names it only through the owner.
+// clientOf returns the client associated with e. Server commits identify the client only through the owner.
 func clientOf(e *trace.Event) int16 {
 	if e.Client == trace.None {
 		return e.Owner.Client

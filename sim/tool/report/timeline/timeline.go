@@ -1,6 +1,8 @@
-// Package timeline annotates the trace of a run for people: it numbers the events, follows each message to its fate,
-// links every event to its causes, and marks the evidence of a failure. The printed counterexample, the JSON output and
-// the run page are all rendered from a [Timeline].
+// Package timeline turns a run's trace into a human-readable explanation. Call [Of] to replay a file, then
+// [Timeline.Text] or [Timeline.WriteJSON] to render the result.
+//
+// A [Timeline] numbers the events, tracks what happened to each message, links events to their causes, and marks the
+// evidence for a failure. The printed counterexample, the JSON output and the HTML run page are all rendered from it.
 //
 // # JSON format
 //
@@ -13,19 +15,20 @@
 //	{"message":{"id":1,"connection":1,"from":"client","label":"acquire a","sent":5,"fate":"in flight",…}}
 //	{"evidence":{"text":"…","event":9}}
 //
-// The lines come in this order, except that events and details are interleaved chronologically. The types of this
-// package document the fields; empty fields are omitted. Readers should ignore fields and lines that they do not know.
+// Lines appear in this order, except that events and details (minor, unnumbered events) are interleaved
+// chronologically. This package's types document the fields; empty fields are omitted. Readers should ignore unknown
+// fields and line types.
 //
-// A line of a client's log is a detail of the kind "client-logged". With "ticketsim run --stacks", lines of the type
-// "stacks" follow the evidence.
+// Client log lines are details of kind "client-logged". With "ticketsim run --stacks", "stacks" lines follow the
+// evidence.
 //
-// A long run has only an [Excerpt], and the earlier events that its verdict rests on. With "ticketsim run --trace", all
-// its events follow at the end, as details.
+// For a long run, the output contains only an [Excerpt] plus any earlier events relevant to the failure. With
+// "ticketsim run --trace", the full trace is appended as details.
 //
-// Clients, callers, nodes, locks, owners and tokens are strings even where they look like numbers, since a token can
-// exceed 2^53. Events, connections and messages are numbered from 1. Those numbers only link the lines of one timeline:
-// people see the step of an event, in texts as on the page. Texts abbreviate long names, and the run's legend has the
-// full ones.
+// Clients, callers, nodes, locks, owners and tokens are strings even when they look like numbers, since a token can
+// exceed 2^53. Events, connections and messages are numbered from 1. These numbers serve only as cross-references
+// within a timeline; text and HTML output identify events by step. Event text abbreviates long names, and the run's
+// legend lists the full names.
 package timeline
 
 import (
@@ -52,7 +55,7 @@ type Timeline struct {
 // Run identifies a run and gives its verdict.
 type Run struct {
 	Version int    `json:"version"`
-	Seed    string `json:"seed,omitempty"` // a run of a scope has none
+	Seed    string `json:"seed,omitempty"` // empty for model checker runs
 	sim.Spec
 	Verdict   string   `json:"verdict"`             // see sim.Verdict
 	Property  string   `json:"property,omitempty"`  // ID of the violated property
@@ -67,12 +70,12 @@ type Run struct {
 	Command   string   `json:"command,omitempty"`     // command line that reproduces the run
 	Shrunk    int64    `json:"shrunk_from,omitempty"` // number of steps before shrinking
 	State     string   `json:"state,omitempty"`       // for a replay file, whether it still fails
-	Why       string   `json:"why,omitempty"`         // for a replay file, what its fuzzed runs have shown
+	Why       string   `json:"why,omitempty"`         // for a replay file, the result of its fuzzed runs
 	Others    []string `json:"others,omitempty"`      // for a replay file, the IDs of the other failures found
-	Excerpt   *Excerpt `json:"excerpt,omitempty"`     // nil if the timeline has the whole run
+	Excerpt   *Excerpt `json:"excerpt,omitempty"`     // nil if the timeline covers the whole run
 
-	ShrinkNote string `json:"shrink_note,omitempty"` // why there may be a shorter run than the shrunk one
-	LogDropped int    `json:"log_dropped,omitempty"` // how many earlier lines of logs are left out; see LogLinesMax
+	ShrinkNote string `json:"shrink_note,omitempty"` // why a shorter run may still exist
+	LogDropped int    `json:"log_dropped,omitempty"` // number of older log lines dropped; see LogLinesMax
 
 	Nodes   int    `json:"nodes"`
 	Clients int    `json:"clients"`
@@ -81,10 +84,10 @@ type Run struct {
 	Legend  []Name `json:"legend,omitempty"` // all other abbreviated names
 
 	Summary    summary.Summary   `json:"summary"`    // what the run tested
-	Parameters []trace.Parameter `json:"parameters"` // what the seed drew
+	Parameters []trace.Parameter `json:"parameters"` // randomly chosen run parameters
 }
 
-// Excerpt is the range of steps that the timeline of a long run has in full; see [StepsMax].
+// Excerpt is the range of steps for which a long run's timeline keeps every event; see [StepsMax].
 type Excerpt struct {
 	First int64 `json:"first_step"`
 	Last  int64 `json:"last_step"`
@@ -94,7 +97,7 @@ type Excerpt struct {
 type Name struct {
 	Name string `json:"name"`
 	Full string `json:"full"`
-	// Quoted shows the bytes of a key that differs from the name of its lock; see [trace.Quote].
+	// Quoted is the lock's key as formatted by [trace.Quote]. It is set only if the key differs from Name.
 	Quoted string `json:"quoted,omitempty"`
 }
 
@@ -103,8 +106,8 @@ type Connection struct {
 	ID          int    `json:"id"`
 	Client      string `json:"client"`
 	Incarnation int    `json:"incarnation,omitempty"` // how many times the client had crashed before
-	Number      string `json:"number"`                // the 2 in "connection 2"; each incarnation counts anew
-	Node        string `json:"node"`                  // empty if the dialled address is not configured
+	Number      string `json:"number"`                // the 2 in "connection 2"; restarts with each incarnation
+	Node        string `json:"node"`                  // empty if the dialed address is not configured
 
 	// These are event numbers, or 0 if the timeline has no such event.
 	Dialled int `json:"dialled"`
@@ -118,12 +121,12 @@ type Connection struct {
 	orphans           []uint64 // tokens whose orphan release was written
 }
 
-// kindWant is the kind of the event that a timeline adds to the trace of a failed run, for what an invariant required.
+// kindWant is the kind of a synthetic event that shows what an invariant required but the client failed to do.
 const kindWant = "want"
 
-// Event is an event of the trace, rendered and linked to its causes.
+// Event is a trace event, rendered as text and linked to its causes.
 type Event struct {
-	N    int    `json:"n,omitempty"` // the event's number, or 0 for a detail that only full traces show
+	N    int    `json:"n,omitempty"` // event number, or 0 for a detail shown only in full traces
 	Step int64  `json:"step"`
 	At   int64  `json:"at_ns"`
 	Kind string `json:"kind"` // the name of a trace.Kind, or "want"
@@ -145,10 +148,10 @@ type Event struct {
 	Operation  string `json:"operation,omitempty"` // acquire, release, second release, …
 	Outcome    string `json:"outcome,omitempty"`
 	Reason     string `json:"reason,omitempty"` // why a connection was closed, or why a request was not sent
-	Fault      string `json:"fault,omitempty"`  // the name of the fault, if the event is one
+	Fault      string `json:"fault,omitempty"`  // fault name, for fault events
 
 	Causes []int `json:"causes,omitempty"` // numbers of the events that directly caused this one
-	Causal bool  `json:"causal,omitempty"` // whether the verdict rests on the event, or it is a line logged nearby
+	Causal bool  `json:"causal,omitempty"` // whether this event or log line helps explain the failure
 
 	isEvidence bool
 	lives      lives
@@ -160,7 +163,7 @@ type Message struct {
 	ID         int    `json:"id"`
 	Connection int    `json:"connection"`
 	From       string `json:"from"`           // "client" or "node"
-	Label      string `json:"label"`          // the frame in a few words
+	Label      string `json:"label"`          // short description of the frame
 	Brief      string `json:"brief"`          // a shorter Label that fits on an arrow
 	Sent       int    `json:"sent"`           // number of the event that wrote it
 	Read       int    `json:"read,omitempty"` // number of the event that read it
@@ -175,16 +178,16 @@ type Fate string
 // The fates of a message.
 const (
 	Read     Fate = "read"
-	Ignored  Fate = "ignored"   // it arrived, but the receiver did not read it
-	Late     Fate = "late"      // it arrived after the client had closed the connection
-	Lost     Fate = "lost"      // it never arrived
-	Cut      Fate = "cut"       // only a prefix of it arrived
-	Unsent   Fate = "unsent"    // no byte of it was sent
-	InFlight Fate = "in flight" // it was still in flight when the run ended
+	Ignored  Fate = "ignored"   // arrived, but the receiver did not read it
+	Late     Fate = "late"      // arrived after the client closed the connection
+	Lost     Fate = "lost"      // never arrived
+	Cut      Fate = "cut"       // arrived only in part
+	Unsent   Fate = "unsent"    // no bytes were sent
+	InFlight Fate = "in flight" // still in flight when the run ended
 )
 
-// Evidence is one of the observations that together show a failure.
+// Evidence is an observation that helps demonstrate a failure.
 type Evidence struct {
 	Text  string `json:"text"`
-	Event int    `json:"event,omitempty"` // number of the event that shows the observation, if any
+	Event int    `json:"event,omitempty"` // number of the corresponding event, if any
 }

@@ -6,33 +6,36 @@ import (
 	"ticketing/model/trace"
 )
 
-// StepsMax is the most steps that a timeline has in full. Of a longer run it has those up to the failure, or else the
-// last. Of the steps before them, it has only the events that the verdict rests on.
+// StepsMax is the maximum number of steps for which a timeline keeps every event. In a longer run, these are the steps
+// leading up to the failure, or the final steps if the run passed. Earlier events are kept only if they help explain
+// the failure.
 const StepsMax = 4000
 
-// earlierMax is the most events that a Recorder keeps from before the latest StepsMax steps. They take about 30 MB.
+// earlierMax limits how many events a Recorder retains from before the latest StepsMax steps. At the limit, they use
+// about 30 MB.
 const earlierMax = 1 << 17
 
-// A window holds the events of a run that a timeline may need.
+// A window buffers the trace events that may be needed to build a timeline.
 type window struct {
-	earlier []stamped // the events before recent, without most details
-	recent  []stamped // the events of at least the latest StepsMax steps
+	earlier []stamped // older events, with most details dropped
+	recent  []stamped // all events from at least the last StepsMax steps
 
-	failureStep int64 // where the failure is expected; earlier keeps the details of that step
+	failureStep int64 // step in which the failure is expected; its details are kept in earlier too
 }
 
-// stamped is an event, with the calls and returns that it adds to the history.
+// stamped is a trace event tagged with the sequence numbers of the calls and returns that it added to the history.
 type stamped struct {
 	trace.Event
-	from, to int // sequence numbers, from excluded
+	from, to int // history sequence numbers in the range (from, to]
 }
 
 func (w *window) add(e stamped) {
 	w.recent = append(w.recent, e)
-	w.slide(2 * StepsMax) // not every time, because that moves the rest
+	w.slide(2 * StepsMax) // slide in batches to amortize the cost of copying
 }
 
-// slide leaves only the latest StepsMax steps in recent, if it has more than limit.
+// slide moves all but the last StepsMax steps from w.recent to w.earlier, dropping most details. It does nothing unless
+// w.recent spans more than limit steps.
 func (w *window) slide(limit int64) {
 	last := len(w.recent) - 1
 	if last <= 0 || w.recent[last].Step-w.recent[0].Step <= limit {
@@ -51,13 +54,13 @@ func (w *window) slide(limit int64) {
 	w.recent = slices.Delete(w.recent, 0, first)
 }
 
-// isArrival reports whether e decides the fate of a message that is never read.
+// isArrival reports whether e records the arrival of bytes. Such events distinguish unread messages from lost ones.
 func (e *stamped) isArrival() bool {
 	return e.Kind == trace.BytesArrived || e.Kind == trace.BytesReceived
 }
 
-// forget drops the oldest quarter of the earlier events. It spares the acquires, grants and connections that have not
-// ended, up to half of that quarter: a lease or a connection can last for any number of steps.
+// evict drops the oldest quarter of w.earlier. Because a lease or connection can last for any number of steps, it keeps
+// events that belong to a still-active acquire, grant or connection, up to half of that quarter.
 func (w *window) forget() {
 	const quarter = earlierMax / 4
 	index := newLifeIndex()
@@ -75,7 +78,7 @@ func (w *window) forget() {
 
 	for i, l := range oldest {
 		if l.grant != nil && !l.grant.over && l.acquire != nil {
-			l.acquire.over = false // A grant is explained by its acquire.
+			l.acquire.over = false // Keep the acquire that produced a still-active grant.
 		}
 		if l.goOn() {
 			needed[connKeyOf(&w.earlier[i].Event)] = true
@@ -92,5 +95,5 @@ func (w *window) forget() {
 	w.earlier = slices.Replace(w.earlier, 0, quarter, spared[max(0, len(spared)-quarter/2):]...)
 }
 
-// connectionBounds has the kinds of events with which a connection begins and ends.
+// connectionBounds lists the event kinds that begin or end a connection.
 var connectionBounds = []trace.Kind{trace.DialStarted, trace.ConnOpened, trace.ConnClosed, trace.ConnEnded}

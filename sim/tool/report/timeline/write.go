@@ -11,12 +11,11 @@ import (
 	"ticketing/model/trace"
 )
 
-// maxTextEvents is the number of events above which Text shows only the causal ones.
+// maxTextEvents is the event count above which Text shows only the events relevant to the failure.
 const maxTextEvents = 200
 
-// Text is like [Timeline.WriteText] for all events but the details, and wraps long lines. For a run of more than 200
-// events it shows only those that the verdict rests on. The last lines that were logged before the failure stand
-// between them.
+// Text formats the numbered events like [Timeline.WriteText], but wraps long lines. If there are more than 200 events,
+// it shows only those relevant to the failure. The last log lines before the failure are interleaved with the events.
 func (t *Timeline) Text() string {
 	events := t.Select(func(e *Event) bool { return e.N > 0 })
 	isShort := len(events) <= maxTextEvents
@@ -24,7 +23,7 @@ func (t *Timeline) Text() string {
 
 	var b strings.Builder
 	t.write(&b, slices.Values(events), func(e *Event) string {
-		if e.raw.Kind == trace.ClientLogged { // It stays in one piece, so that it can be searched for.
+		if e.raw.Kind == trace.ClientLogged { // Leave log lines unwrapped so that they remain searchable.
 			return e.Line() + "\n"
 		}
 		return trace.Wrap(e.Line(), len(heading)-len("event"))
@@ -35,8 +34,8 @@ func (t *Timeline) Text() string {
 // heading names the columns of Event.Line.
 const heading = " step     time (s)  event"
 
-// WriteText writes a heading and the [Event.Line] of each event, and then the key of each of their locks that has
-// another key than its name. It writes nothing if there is no event. Write errors are ignored.
+// WriteText writes a heading followed by each event's [Event.Line]. It then lists the actual key of every lock that
+// appeared under an abbreviated name. It writes nothing if there are no events. Write errors are ignored.
 func (t *Timeline) WriteText(w io.Writer, events iter.Seq[*Event]) {
 	t.write(w, events, func(e *Event) string { return e.Line() + "\n" })
 }
@@ -72,8 +71,7 @@ func (t *Timeline) Select(keep func(e *Event) bool) []*Event {
 	return events
 }
 
-// Line renders the event in three columns: the step, the time in seconds, and the sentence. Evidence is marked
-// with ">".
+// Line renders the event in three columns: step, time in seconds, and description. Evidence is marked with ">".
 func (e *Event) Line() string {
 	return fmt.Sprintf("%s%4d %12s  %s", e.mark(), e.Step, trace.Seconds(trace.Time(e.At)), e.Text)
 }
@@ -85,7 +83,7 @@ func (e *Event) mark() string {
 	return " "
 }
 
-// WriteJSON writes the timeline in the format that the package documentation describes. It returns w's first error.
+// WriteJSON writes the timeline in the format described in the package documentation. It returns the first write error.
 func (t *Timeline) WriteJSON(w io.Writer) error {
 	out := json.NewEncoder(w)
 	out.SetEscapeHTML(false)
