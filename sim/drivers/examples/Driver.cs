@@ -1,4 +1,4 @@
-// An example of a driver in C#. Replace the client with your library, and keep the rest.
+// An example C# driver. Replace the client with your library and keep the rest.
 using System;
 using System.Buffers.Binary;
 using System.Buffers.Text;
@@ -12,7 +12,7 @@ using System.Threading;
 using System.Threading.Tasks;
 
 Client client = null;
-var grants = new ConcurrentDictionary<string, (string Key, ulong Token)>(); // by the OP of their acquire
+var grants = new ConcurrentDictionary<string, (string Key, ulong Token)>(); // keyed by the acquire's operation ID
 Console.WriteLine("ready wire=0.3");
 while (Console.ReadLine()?.Split(' ') is { } words)
 {
@@ -45,7 +45,7 @@ async Task<string> Call(string[] words)
     }
 }
 
-// Client is the least that can take a lock: it opens a connection to one node for each call.
+// Client is a minimal lock client that opens a new connection to a single node for each call.
 class Client(string secret, IPEndPoint addr)
 {
     public Task<(char Op, ulong Token)> Acquire(string key, int wait, int lease)
@@ -72,7 +72,7 @@ class Client(string secret, IPEndPoint addr)
         byte[] digest = Base64Url.EncodeToUtf8(SHA256.HashData(Encoding.UTF8.GetBytes(secret + nonce)));
         byte[] tail = Encoding.UTF8.GetBytes(key + "\n");
         byte[] request = [.. digest, (byte)'\n', .. head, .. tail];
-        byte[] echo = [.. head[^8..], .. tail]; // how the reply must end
+        byte[] echo = [.. head[^8..], .. tail]; // expected reply suffix
         await stream.WriteAsync(request, timer.Token);
 
         char op;
@@ -80,7 +80,7 @@ class Client(string secret, IPEndPoint addr)
         if (!(head[0] == 'A' ? "ATB" : "RN").Contains(op)) throw new IOException("no reply");
         ulong token = op == 'A' ? BinaryPrimitives.ReadUInt64BigEndian(await Read(8)) : 0;
         byte[] end = await Read(echo.Length);
-        if (!end.SequenceEqual(echo)) throw new IOException("another's reply");
+        if (!end.SequenceEqual(echo)) throw new IOException("mismatched reply");
         return (op, token);
 
         async Task<byte[]> Read(int size)

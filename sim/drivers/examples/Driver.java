@@ -8,11 +8,11 @@ import java.security.*;
 import java.util.*;
 import java.util.concurrent.*;
 
-/** An example of a driver in Java. Replace the client with your library, and keep the rest. */
+/** An example Java driver. Replace the client with your library and keep the rest. */
 public final class Driver {
     record Grant(String key, long token) {}
 
-    static final Map<String, Grant> grants = new ConcurrentHashMap<>(); // by the OP of their acquire
+    static final Map<String, Grant> grants = new ConcurrentHashMap<>(); // keyed by the acquire's operation ID
     static Client client;
 
     public static void main(String[] args) throws IOException {
@@ -53,7 +53,7 @@ public final class Driver {
     }
 }
 
-/** The least that can take a lock: it opens a connection to one node for each call. */
+/** A minimal lock client that opens a new connection to a single node for each call. */
 record Client(String secret, String addr) {
     record Reply(int op, long token) {}
 
@@ -71,7 +71,7 @@ record Client(String secret, String addr) {
 
     private Reply exchange(byte[] head, long id, String key, int wait) throws IOException, GeneralSecurityException {
         byte[] tail = (key + "\n").getBytes(UTF_8);
-        byte[] echo = ByteBuffer.allocate(8 + tail.length).putLong(id).put(tail).array(); // ends request and reply
+        byte[] echo = ByteBuffer.allocate(8 + tail.length).putLong(id).put(tail).array(); // echoed in the reply
         var channel = SocketChannel.open();
         var timer = timers.schedule(() -> { channel.close(); return null; }, wait + 2, TimeUnit.SECONDS);
         try (channel) {
@@ -92,7 +92,7 @@ record Client(String secret, String addr) {
             do op = in.readUnsignedByte(); while (op == '\n'); // A lone line feed is a keep-alive.
             if ((head[0] == 'A' ? "ATB" : "RN").indexOf(op) < 0) throw new ProtocolException("no reply");
             long token = op == 'A' ? in.readLong() : 0;
-            if (!Arrays.equals(in.readNBytes(echo.length), echo)) throw new ProtocolException("another's reply");
+            if (!Arrays.equals(in.readNBytes(echo.length), echo)) throw new ProtocolException("mismatched reply");
             return new Reply(op, token);
         } finally {
             timer.cancel(false);

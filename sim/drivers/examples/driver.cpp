@@ -1,4 +1,4 @@
-// An example of a driver in C++ with Asio. Replace the client with your library, and keep the rest.
+// An example C++ driver with Asio. Replace the client with your library and keep the rest.
 #include <iostream>
 #include <map>
 #include <optional>
@@ -20,7 +20,7 @@ struct Reply {
     uint64_t token = 0;
 };
 
-// Client is the least that can take a lock: it opens a connection to one node for each call.
+// Client is a minimal lock client that opens a new connection to a single node for each call.
 class Client {
 public:
     Client(string secret, string addr)
@@ -39,7 +39,7 @@ private:
     std::mt19937_64 owners{std::random_device{}()};
 
     awaitable<Reply> exchange(string head, uint64_t id, string key, int wait) {
-        string echo = big_endian(id, 8) + key + "\n"; // how both the request and its reply end
+        string echo = big_endian(id, 8) + key + "\n"; // request suffix, echoed in the reply
         auto socket = std::make_shared<tcp::socket>(io);
         asio::steady_timer timer(io, std::chrono::seconds(wait + 2));
         timer.async_wait([socket](auto) { socket->close(); }); // This also runs when the timer is destroyed.
@@ -88,10 +88,10 @@ private:
 };
 
 std::optional<Client> client;
-std::map<string, std::pair<string, uint64_t>> grants; // key and token, by the OP of their acquire
+std::map<string, std::pair<string, uint64_t>> grants; // acquire operation ID -> (key, token)
 const std::map<char, string> outcomes{{'T', "timed-out"}, {'B', "busy"}, {'R', "released"}, {'N', "not-found"}};
 
-awaitable<void> obey(string line) {
+awaitable<void> handle_command(string line) {
     string verb, op, argument, outcome = "indeterminate";
     int wait = 0, lease = 0;
     std::istringstream(line) >> verb >> op >> argument >> wait >> lease;
@@ -121,6 +121,6 @@ int main() {
     std::cout << "ready wire=0.3" << std::endl;
     auto busy = asio::make_work_guard(io);
     std::jthread loop([] { io.run(); });
-    for (string line; std::getline(std::cin, line);) asio::co_spawn(io, obey(line), asio::detached);
+    for (string line; std::getline(std::cin, line);) asio::co_spawn(io, handle_command(line), asio::detached);
     io.stop();
 }

@@ -1,11 +1,11 @@
-# An example of a driver in Ruby. Replace the client with your library, and keep the rest.
+# An example Ruby driver. Replace the client with your library and keep the rest.
 require 'digest'
 require 'socket'
 require 'timeout'
 
-# Client is the least that can take a lock: it opens a connection to one node for each call.
+# Client is a minimal lock client that opens a new connection to a single node for each call.
 class Client
-  REPLIES = { 'A' => 'ATB', 'R' => 'RN' }.freeze # to each request
+  REPLIES = { 'A' => 'ATB', 'R' => 'RN' }.freeze # valid reply ops for each request op
 
   def initialize(secret, addr)
     @secret = secret
@@ -18,9 +18,9 @@ class Client
 
   private
 
-  # Returns the op of the reply and its token, or nil if no reply matches the request.
+  # Sends a request and returns the reply's op and token, or nil if no matching reply arrives.
   def exchange(head, id, key, wait)
-    echo = [id, key, "\n"].pack('Q>a*a') # how both the request and its reply end
+    echo = [id, key, "\n"].pack('Q>a*a') # request suffix, echoed in the reply
     Timeout.timeout(wait + 2) do
       TCPSocket.open(@host, @port) do |socket|
         nonce = socket.readline.chomp.split(' ', 2).last.to_s
@@ -39,7 +39,7 @@ class Client
 end
 
 OUTCOMES = { 'T' => 'timed-out', 'B' => 'busy', 'R' => 'released', 'N' => 'not-found' }.freeze
-GRANTS = {} # by the OP of their acquire
+GRANTS = {} # keyed by the acquire's operation ID
 
 def acquire(client, op, key, wait, lease)
   reply, token = client.acquire(key, wait.to_i, lease.to_i)

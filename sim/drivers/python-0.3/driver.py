@@ -1,15 +1,15 @@
-"""The driver of the Python package `ticketing` 0.3. Its arguments are added to the `ready` line."""
+"""Driver for the Python package `ticketing` 0.3. Its arguments are added to the `ready` line."""
 
 import asyncio
 import sys
 
 from saro_ticketing import TicketBroker, TicketError
 
-# about.md says why it declares no bounds.
+# The driver declares no timeout bounds; see about.md.
 READY = "ready wire=0.3 cancel regrant"
 
-held = {}  # the grants that callers hold, by the OP of their acquire
-calls = {}  # the tasks that have not returned, by their OP
+held = {}  # held grants, keyed by the acquire's operation ID
+calls = {}  # running tasks, keyed by operation ID
 
 
 async def acquire(broker, op, key, wait, lease):

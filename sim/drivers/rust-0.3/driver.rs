@@ -1,13 +1,13 @@
-//! The driver of crate `ticketing` 0.3.
+//! Driver for crate `ticketing` 0.3.
 
 use std::{collections::BTreeMap, error::Error, io, os::fd::AsFd, sync::Mutex, time::Duration};
 use ticketing::{Ticket, TicketBroker, TicketError};
 use tokio::{io::AsyncBufReadExt, io::BufReader, net::unix::pipe};
 
-/// about.md says why it declares no bounds.
+/// The driver declares no timeout bounds; see about.md.
 const READY: &str = "ready wire=0.3 cancel regrant";
 
-/// The grants that callers hold, by the OP of their acquire.
+/// Held grants, keyed by the acquire's operation ID.
 static HELD: Mutex<BTreeMap<String, Ticket>> = Mutex::new(BTreeMap::new());
 
 async fn acquire(broker: TicketBroker, op: String, key: String, wait: u64, lease: u64) -> String {
@@ -27,10 +27,10 @@ async fn release(ticket: Ticket) -> String {
     }
 }
 
-/// The calls that have not returned, by their OP.
+/// Calls in progress, keyed by operation ID.
 static OPEN: Mutex<BTreeMap<String, tokio::task::AbortHandle>> = Mutex::new(BTreeMap::new());
 
-/// Runs a call as a task, and prints its outcome when that has ended.
+/// Runs a call as a task and prints its outcome when it finishes.
 fn start(op: String, call: impl Future<Output = String> + Send + 'static) {
     let task = tokio::spawn(call);
     OPEN.lock().unwrap().insert(op.clone(), task.abort_handle());
@@ -43,7 +43,7 @@ fn start(op: String, call: impl Future<Output = String> + Send + 'static) {
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn Error>> {
-    // tokio::io::stdin would read on a thread of its own.
+    // Avoid tokio::io::stdin, which reads on a separate thread.
     let mut lines = BufReader::new(pipe::Receiver::from_owned_fd(io::stdin().as_fd().try_clone_to_owned()?)?).lines();
     let mut broker = None;
     println!("{READY}");

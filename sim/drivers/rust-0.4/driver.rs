@@ -1,4 +1,4 @@
-//! The driver of crate `ticketing` 0.4. Its optional argument is a number of worker threads.
+//! Driver for crate `ticketing` 0.4. Its optional argument is the number of worker threads.
 
 use std::{collections::BTreeMap, env, error::Error, io, os::fd::AsFd, sync::Mutex, time::Duration};
 use ticketing::{BrokerMode, ReleaseOutcome, Ticket, TicketBroker, TicketError};
@@ -8,9 +8,9 @@ use tokio::time::Instant;
 /// The bounds are the crate's RELEASE_ATTEMPT_TIMEOUT, HANDSHAKE_TIMEOUT and RELEASE_QUEUE.
 const READY: &str = "ready wire=0.4 cancel shortest-timeout=2000 longest-timeout=10000 lane=512";
 
-/// The grants that callers hold, by the OP of their acquire.
+/// Held grants, keyed by the acquire's operation ID.
 static HELD: Mutex<BTreeMap<String, Ticket>> = Mutex::new(BTreeMap::new());
-/// The calls that have not returned, by their OP.
+/// Calls in progress, keyed by operation ID.
 static OPEN: Mutex<BTreeMap<String, AbortHandle>> = Mutex::new(BTreeMap::new());
 
 fn connect(secret: &str, addrs: &[&str]) -> Result<TicketBroker, TicketError> {
@@ -43,7 +43,7 @@ async fn release(ticket: Ticket) -> String {
     }
 }
 
-/// Prints the outcome of a call when its task has ended.
+/// Prints a call's outcome when its task finishes.
 async fn report(op: String, call: JoinHandle<String>) {
     let outcome = call.await.unwrap_or_else(|error| if error.is_cancelled() { "cancelled" } else { "crashed" }.into());
     OPEN.lock().unwrap().remove(&op);
@@ -57,7 +57,7 @@ fn start(op: &str, call: impl Future<Output = String> + Send + 'static) {
 }
 
 async fn serve() -> Result<(), Box<dyn Error>> {
-    // tokio::io::stdin would read on a thread of its own.
+    // Avoid tokio::io::stdin, which reads on a separate thread.
     let mut lines = BufReader::new(pipe::Receiver::from_owned_fd(io::stdin().as_fd().try_clone_to_owned()?)?).lines();
     let mut broker = None;
     println!("{READY}");

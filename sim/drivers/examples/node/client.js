@@ -11,16 +11,17 @@ const PING_TOKEN = 2n ** 64n - 1n;
 
 const DEFAULTS = {
   secret: '',
-  connectTimeout: 3000, // dial, handshake and ready check
-  commandTimeout: 2000, // for a reply, beyond the wait of an acquire
-  offlineTimeout: 5000, // for a connection; an acquire has its wait if that is longer
-  pingInterval: 3000, // without a reply
+  connectTimeout: 3000, // covers the dial, handshake and ready check
+  commandTimeout: 2000, // time allowed for a reply, in addition to an acquire's wait
+  offlineTimeout: 5000, // time to wait for a connection; an acquire uses its own wait if longer
+  pingInterval: 3000, // ping after this long without a reply
   retryStrategy: (attempt) => Math.min(50 * 2 ** attempt, 2000) * (0.5 + Math.random() / 2),
   maxOrphans: 256,
   orphanTimeout: 30000,
 };
 
-// code is TIMED_OUT, BUSY, NOT_SENT or INDETERMINATE; reason says why there was no reply.
+// LockError describes a failed call. Its code is TIMED_OUT, BUSY, NOT_SENT or INDETERMINATE. If the call got no reply,
+// reason explains why.
 class LockError extends Error {
   constructor(code, reason) {
     super(reason ? `${code}: ${reason}` : code);
@@ -31,7 +32,7 @@ class LockError extends Error {
 
 const slot = (kind, id, key) => `${kind} ${id} ${key}`;
 
-// Connection is one socket. It emits ready, drain, hint, reply, stray and, once, close.
+// Connection wraps one socket. It emits 'ready', 'drain', 'hint', 'reply' and 'stray' events, and a single 'close'.
 class Connection extends EventEmitter {
   ready = false;
   closed = false;
@@ -142,7 +143,7 @@ class Client extends EventEmitter {
   #hint = null;
   #closed = false;
   #offline = { release: new Set(), acquire: new Set() };
-  #releases = new Map(); // in progress, so that concurrent ones share a request
+  #releases = new Map(); // releases in progress; concurrent releases of a grant share one request
   #orphans = 0;
   #firstOwner = randomBytes(8).readBigUInt64BE() >> 1n;
   #nextOwner = this.#firstOwner;
@@ -173,7 +174,7 @@ class Client extends EventEmitter {
     };
   }
 
-  // release resolves to whether the server had the grant. An abort stops only the waiting: an unlock always goes on.
+  // release resolves to true if the grant was still held. Aborting rejects the promise but does not cancel the release.
   async release(key, token, { signal } = {}) {
     const reply = this.#release(key, token, this.#options.offlineTimeout);
     return new Promise((resolve, reject) => {
@@ -270,18 +271,18 @@ class Client extends EventEmitter {
   }
 
   #onReply(cmd, frame) {
-    this.#attempt = this.#redirects = 0; // only an answered command shows that the node serves
+    this.#attempt = this.#redirects = 0; // Only a reply to a real command proves that the node works.
     if (frame.op === 'A' && frame.token > this.#highestToken) this.#highestToken = frame.token;
     cmd.settle(null, frame);
   }
 
-  // A grant that nobody waits for is handed back, unless it could be a lock in use.
+  // Release a grant that no caller is waiting for, unless the lock might be in use.
   #onStray({ key, token, id }) {
     const ours = id >= this.#firstOwner && id < this.#nextOwner;
     if (!ours || token <= this.#highestToken || this.#orphans >= this.#options.maxOrphans) return;
     this.#orphans++;
     this.#release(key, token, this.#options.orphanTimeout)
-      .catch((error) => this.emit('debug', `orphan ${token} is left to its lease: ${error.message}`))
+      .catch((error) => this.emit('debug', `orphan ${token} left to expire: ${error.message}`))
       .finally(() => this.#orphans--);
   }
 
@@ -300,7 +301,7 @@ class Client extends EventEmitter {
     } else if (why === 'moved' && this.#hint && this.#hint !== addr && this.#redirects++ < this.#addrs.length) {
       delay = 0;
     } else {
-      if (why === 'moved') this.#hint = null; // a loop
+      if (why === 'moved') this.#hint = null; // Break out of a redirect loop.
       this.#redirects = 0;
       delay = this.#options.retryStrategy(this.#attempt++);
     }

@@ -1,16 +1,16 @@
-// An example of a driver in Node.js. Replace client.js with your library, and keep the rest.
+// An example Node.js driver. Replace client.js with your library and keep the rest.
 'use strict';
 const readline = require('node:readline');
 const { Client, LockError, DEFAULTS: d } = require('./client');
 
-// What the API offers. The bounds are optional, and let the simulator judge more.
+// The features the client supports. The numeric bounds are optional but enable stricter checks.
 const TRAITS = `cancel repeated-release shortest-timeout=${d.commandTimeout} longest-timeout=${d.offlineTimeout} `
   + `capacity=1000 lane=${d.maxOrphans}`;
 const CAUSES = { aborted: ':cancelled', timeout: ':deadline' };
 
 let client;
 const locks = new Map();
-const calls = new Map(); // kept after a call has returned, because a signal may be aborted at any time
+const calls = new Map(); // Entries outlive their calls, because a signal can be aborted at any time.
 
 function outcome(verb, error) {
   if (error.name === 'AbortError') return 'cancelled';
