@@ -15,17 +15,17 @@ import (
 // A Decision states whether a failure counts against a run, and if not, why.
 type Decision string
 
-// The decisions. Only Counts fails a run.
+// Possible decisions. Only Counts causes a run to fail.
 const (
 	Counts     Decision = "counts"
-	Expected   Decision = "expected"   // the server broke the assumption that the scenario breaks on purpose
+	Expected   Decision = "expected"   // the scenario deliberately makes the server break this assumption
 	Unselected Decision = "unselected" // the failure violates none of the selected checks
 	Exempt     Decision = "exempt"     // the failure may be a consequence of the server's broken assumption
 	Accepted   Decision = "accepted"   // the failure is a known violation
 )
 
-// Decide decides whether f counts in a run of s. The checkers report everything they observe, and every command leaves
-// this decision to Decide.
+// Decide determines whether f counts as a failure in a run configured by s. The checkers report everything they
+// observe, and all commands rely on Decide to filter those reports.
 func Decide(f *trace.Failure, s Spec) Decision {
 	violated := spec.Checks(f.Rules)
 	if property.OfHistory(f.Property) {
@@ -48,19 +48,19 @@ func Decide(f *trace.Failure, s Spec) Decision {
 	return Counts
 }
 
-// livenessRules forbid calls that hang and retries that spin. No behavior of the server justifies breaking them.
+// livenessRules are the rules against hung calls and tight retry loops. They apply however the server behaves.
 const livenessRules rule.Set = 1<<rule.Returns | 1<<rule.Closes | 1<<rule.Paced
 
-// needsCorrectServer reports whether a failure proves a client bug only as long as the server keeps its assumptions.
-// checks contains the selected checks that the failure violates.
+// needsCorrectServer reports whether a failure indicates a client bug only if the server behaved correctly. The checks
+// argument holds the selected checks that the failure violates.
 func needsCorrectServer(propertyID string, checks spec.Checks) bool {
 	if checks != 0 {
 		return checks&spec.Checks(livenessRules) == 0
 	}
-	return propertyID == adapter.PropertyReports // The API's promises about a grant assume that its token is unique.
+	return propertyID == adapter.PropertyReports // The API's guarantees assume that tokens are unique.
 }
 
-// VerdictOf returns the verdict on a run whose only failure is f, provided that f counts.
+// VerdictOf returns the verdict for a run whose only failure is f, assuming f counts (see [Decide]).
 func VerdictOf(f *trace.Failure) Verdict {
 	switch f.Property {
 	case property.StepLimit, property.HistoryLimit:
@@ -77,13 +77,14 @@ func VerdictOf(f *trace.Failure) Verdict {
 // severity lists the verdicts, most severe first.
 var severity = []Verdict{Violation, InternalError, Assumption, Unknown, Pass}
 
-// Compare returns a negative number if v is more severe than other, a positive one if it is less severe, and else 0.
+// Compare returns a negative number if v is more severe than other, a positive number if it is less severe, and zero if
+// they are equal.
 func (v Verdict) Compare(other Verdict) int {
 	return slices.Index(severity, v) - slices.Index(severity, other)
 }
 
-// Decisive returns the failure that determines the verdict on a run of s: the first of the most severe failures that
-// count. It returns nil if none counts.
+// Decisive returns the failure that determines the verdict for a run configured by s: the most severe failure that
+// counts, or the first one in case of a tie. It returns nil if no failure counts.
 func Decisive(failures []*trace.Failure, s Spec) (decisive *trace.Failure) {
 	for _, f := range failures {
 		if Decide(f, s) == Counts && (decisive == nil || VerdictOf(f).Compare(VerdictOf(decisive)) < 0) {
@@ -93,8 +94,8 @@ func Decisive(failures []*trace.Failure, s Spec) (decisive *trace.Failure) {
 	return decisive
 }
 
-// HistoryFailures converts the linearizability checker's result to failures. If there are violations, failure i is
-// checked.Violations[i]. The failures have no Step.
+// HistoryFailures converts the linearizability checker's result to failures. If there are violations, failures[i]
+// corresponds to checked.Violations[i]. The Step fields are left unset.
 func HistoryFailures(checked *checker.Result) (failures []*trace.Failure) {
 	switch checked.Verdict {
 	case checker.Invalid:

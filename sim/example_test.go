@@ -23,7 +23,7 @@ func Example() {
 	// same trace: true
 }
 
-// A failure is a typed value. This core reports Busy for an acquire that timed out.
+// This example inspects a failure's fields. The core under test wrongly reports Busy when an acquire times out.
 func ExampleRunner() {
 	runner := sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
 	for seed := range uint64(100) {

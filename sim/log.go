@@ -5,19 +5,21 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// logLinesMax bounds [Log.Lines].
+// logLinesMax is the maximum length of [Log.Lines].
 const logLinesMax = 10
 
-// A Log is the part of the clients' logs that bears on a violation. Nothing else in a [Result] depends on it, and it
-// may differ between two runs of a seed, for example in a process ID.
+// A Log is an excerpt of the client logs relevant to a violation. It can differ between runs of the same seed, for
+// example if it includes a process ID, so nothing else in a [Result] depends on it.
 type Log struct {
-	// Clients has the clients that the violation is about, in rising order. If it names none, that is all of them.
+	// Clients lists the clients involved in the violation, in ascending order. If the violation does not identify a
+	// client, all clients are listed.
 	Clients []int16 `json:"clients"`
-	// Lines has their last ten lines up to the step of the violation. It is empty if the evidence quotes them.
+	// Lines holds the last ten lines the clients logged up to the failing step. It is empty if the evidence already
+	// quotes the log.
 	Lines []trace.LogLine `json:"lines,omitempty"`
 }
 
-// logOf returns the [Result.Log] of res.
+// logOf builds the [Result.Log] for res.
 func (r *Runner) logOf(res *Result) *Log {
 	if res.Verdict != Violation || !r.cluster.HasClientLogs() {
 		return nil

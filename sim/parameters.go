@@ -14,10 +14,10 @@ import (
 	"ticketing/sim/internal/cluster"
 )
 
-// headerOf describes the run that p configures.
+// headerOf returns the trace header for a run with parameters p.
 func headerOf(p cluster.Params, a *adapter.Adapter) *trace.Header {
 	if !a.Tuned {
-		p.Tuning = nil // The client ignores it.
+		p.Tuning = nil // This client ignores tuning options.
 	}
 	h := p.Header()
 	h.Keys = slices.Clone(h.Keys)
@@ -25,8 +25,8 @@ func headerOf(p cluster.Params, a *adapter.Adapter) *trace.Header {
 	return &h
 }
 
-// listParameters lists the fields of params, group by group. Each struct in it is a group, and its other fields form
-// the group "cluster". Names are left out, and so are zeros, which mean "off" or "default".
+// listParameters lists the fields of params by group. Each nested struct forms a group, and the remaining fields form
+// the "cluster" group. Names are omitted, as are zero values, which mean "off" or "default".
 func listParameters(params cluster.Params) []trace.Parameter {
 	var general, grouped []trace.Parameter
 	for field, v := range reflect.ValueOf(params).Fields() {
@@ -39,15 +39,16 @@ func listParameters(params cluster.Params) []trace.Parameter {
 			general = appendField(general, "cluster", "", field, v)
 		}
 	}
-	if params.Names != nil { // A client may stumble over a secret that is empty or long.
+	if params.Names != nil { // Show the secret's length, because an empty or long secret can trip up a client.
 		size := fmt.Sprint(len(params.Names.Secret), " bytes")
 		general = append(general, trace.Parameter{Group: "cluster", Name: "Secret", Value: size})
 	}
 	return slices.Concat(general, grouped, listFaults(&params))
 }
 
-// listFaults lists the rates and budgets of the faults that are on. It leaves out variants, which have no rate of their
-// own, and the faults that a run has by default, which strike only after another or at a limit of the network.
+// listFaults lists the rates and budgets of the enabled faults. It omits variants, which share their family's rate. It
+// also omits faults that are enabled by default, since they occur only after another fault or when the network reaches
+// a limit.
 func listFaults(p *cluster.Params) (list []trace.Parameter) {
 	for f := range fault.All {
 		if row := f.Row(); p.Rates[f] == 0 || row.Family != fault.None || row.Default != 0 {
@@ -98,7 +99,7 @@ func appendField(
 	return append(list, p)
 }
 
-// percent formats a fraction of choice.ProbOne. It rounds up, so that a possible fault never shows as 0.
+// percent formats prob/choice.ProbOne as a percentage. It rounds up so that a nonzero probability never prints as 0.
 func percent(prob uint16) string {
 	hundredths := (int(prob)*10_000 + choice.ProbOne - 1) / choice.ProbOne
 	return fmt.Sprintf("%d.%02d%%", hundredths/100, hundredths%100)

@@ -13,28 +13,29 @@ import (
 )
 
 const (
-	// variationSteps bounds the steps that the repetitions of one variation take, unless a single one is longer.
+	// variationSteps is the total step budget for repeating one variation. At least one repetition always runs.
 	variationSteps = 100_000
-	// comparedSteps bounds the steps in which runs are compared, because the events of the first are kept in memory.
+	// comparedSteps limits how many steps are compared, because the first run's events are kept in memory.
 	comparedSteps = 100_000
-	// copiesPerRun is how often a run of [Result.CloneInterval] replaces the cluster with a copy.
+	// copiesPerRun is roughly how many times the cluster is copied in a run that uses [Result.CloneInterval].
 	copiesPerRun = 8
 )
 
-// A variation is a way to repeat a run that must not change it.
+// A variation is a way of repeating a run that should not affect its result.
 type variation struct {
 	runs    int    // number of repetitions; fewer for a slow client or a long run
 	how     string // completes "the second run ..."
-	suspect string // completes "look for ...": what can make a client behave differently
+	suspect string // likely cause of a difference; completes "look for ..."
 	prepare func(r *Runner, c *Config, first *Result, i int) error
 
-	exact   bool // nothing is varied, so a difference means that chance decides what the seed does
-	foreign bool // other simulations or copies take part, which cannot be why the first run has failed
+	exact   bool // nothing is varied, so any difference means the seed is not reproducible
+	foreign bool // involves other simulations or copies, so it cannot explain a failure in the first run
 }
 
-// variations returns the variations for a client, ordered so that each rules out a cause for those that follow.
+// variations returns the variations to try for a client. Order matters: each variation that passes rules out one cause
+// of nondeterminism, which narrows down the diagnosis if a later one fails.
 func variations(s Spec) []variation {
-	if s.Driver != "" { // It shares no memory with the simulator or with earlier runs.
+	if s.Driver != "" { // A driver shares no memory with the simulator or with earlier runs.
 		return []variation{{
 			runs:    1,
 			how:     "is an exact repetition, with new processes",
@@ -45,7 +46,7 @@ func variations(s Spec) []variation {
 	}
 	return []variation{
 		{
-			runs:    64, // a map of two entries changes its order only one time in eight
+			runs:    64, // a two-entry map iterates in a different order only one time in eight
 			how:     "is an exact repetition, with new clients",
 			suspect: "a dependence on map order, real time or a package variable",
 			prepare: func(r *Runner, _ *Config, _ *Result, _ int) error { return r.Close() },
@@ -80,11 +81,11 @@ func variations(s Spec) []variation {
 	}
 }
 
-// CloneInterval returns a [Config.CloneEvery] that spreads a few copies over the run of r.
+// CloneInterval returns a value for [Config.CloneEvery] that copies the cluster a few times during r's run.
 func (r *Result) CloneInterval() int64 { return r.Steps/copiesPerRun + 1 }
 
-// runPredecessor runs a seed shortly before that of first. In turn it does so like a sweep of the mix, like a sweep of
-// one scenario, and only halfway, which leaves the clients' tables filled.
+// runPredecessor runs a seed just below first.Seed, so that the next run starts with used clients. Depending on i, it
+// uses the default mix, uses the same scenario as first, or stops halfway to leave entries in the clients' tables.
 func runPredecessor(r *Runner, _ *Config, first *Result, i int) error {
 	c := Config{Spec: first.Spec, StepsMax: comparedSteps}
 	switch i % 3 {
@@ -97,7 +98,7 @@ func runPredecessor(r *Runner, _ *Config, first *Result, i int) error {
 	return err
 }
 
-// A baseline is a run with which its repetitions are compared.
+// A baseline is the recorded first run that repetitions are compared against.
 type baseline struct {
 	result Result
 	config Config // without callbacks
@@ -167,18 +168,18 @@ func (r *Runner) runBaseline(seed uint64, c Config) (b baseline, err error) {
 	return b, err
 }
 
-// isCompared reports whether e must recur in a repetition. A copy of the cluster may differ in the events that only
-// serve reports.
+// isCompared reports whether e must also appear when the run is repeated. Report-only events are excluded because they
+// can differ once the cluster has been copied.
 func isCompared(e *trace.Event) bool { return !e.Kind.ForReports() }
 
-// A difference is where two runs first differ.
+// A difference describes the first point at which two runs diverge.
 type difference struct {
 	results [2]Result
-	events  [2]*trace.Event // nil for a run that has ended by then
-	atStart bool            // a client has started with another deadline
+	events  [2]*trace.Event // each run's first differing event, or nil if the run had already ended
+	atStart bool            // a client's initial deadline differed
 }
 
-// compare repeats the run of b on r. It returns nil if nothing changes.
+// compare repeats the baseline run on r and returns the first difference, or nil if there is none.
 func (b *baseline) compare(r *Runner, c Config) (*difference, error) {
 	var (
 		d      difference
@@ -210,7 +211,7 @@ func (b *baseline) compare(r *Runner, c Config) (*difference, error) {
 	return &d, nil
 }
 
-// blamesClient reports whether the client was the first to deviate. Up to then it had the same inputs in both runs.
+// blamesClient reports whether the client diverged first, despite having received the same inputs in both runs.
 func (d *difference) blamesClient() bool {
 	for i, e := range d.events {
 		if e == nil && d.results[i].clientAtFault() || e != nil && slices.Contains(clientOutputs, e.Kind) {
@@ -220,14 +221,14 @@ func (d *difference) blamesClient() bool {
 	return d.atStart
 }
 
-// clientOutputs are the kinds of events that the effects and the deadline of a client determine.
+// clientOutputs lists the event kinds that are determined by a client's effects and deadline.
 var clientOutputs = []trace.Kind{
 	trace.DialStarted, trace.FrameWritten, trace.WriteStarted, trace.ConnClosed, trace.OutcomeReached, trace.StepEnded,
 }
 
-// result returns the verdict on a seed whose runs differ in v. A rule that the first run has broken comes first,
-// because it says more about the bug, and the difference is only added to the evidence. The exception is a violation
-// that an exact repetition lacks: then the seed does not show it reliably.
+// result returns the result for a seed whose runs diverged under v. If the first run broke a rule, that violation
+// remains the verdict because it reveals more about the bug, and the divergence is added to the evidence. However, if
+// an exact repetition did not reproduce the violation, the seed is unreliable and the divergence becomes the verdict.
 func (d *difference) result(v *variation) Result {
 	res, f := d.results[0], d.failure(v)
 	byChance := v.exact && d.results[1].ID() != res.ID()
@@ -241,8 +242,8 @@ func (d *difference) result(v *variation) Result {
 	return res
 }
 
-// failure describes a difference that v has brought out. It has no Site, because a client that behaves randomly may
-// differ anywhere and in any variation.
+// failure describes the difference exposed by v. It leaves Site empty, because a nondeterministic client can diverge at
+// any point and under any variation.
 func (d *difference) failure(v *variation) *trace.Failure {
 	f := &trace.Failure{Property: property.Nondeterminism}
 	if d.blamesClient() {

@@ -15,29 +15,29 @@ import (
 	"ticketing/sim/summary"
 )
 
-// Result is the verdict on one simulation, with its reasons.
+// A Result holds the verdict for one simulation and the evidence behind it.
 type Result struct {
 	Seed    uint64  `json:"seed"`
-	Spec            // what ran; the scenario is never the mix
+	Spec            // the run's settings, with the mix resolved to a specific scenario
 	Verdict Verdict `json:"verdict"`
 
-	// Property is the ID of the violated property (see package property) or, if the verdict is Unknown, of the
-	// limit that was reached.
+	// Property is the ID of the violated property (see package property). If the verdict is Unknown, it identifies the
+	// limit the run reached.
 	Property string `json:"property,omitempty"`
-	// Symptom tells apart failures of one property; see [trace.Failure.Symptom].
+	// Symptom distinguishes different failures of the same property; see [trace.Failure.Symptom].
 	Symptom string `json:"symptom,omitempty"`
-	// Evidence explains the verdict to people, line by line. Programs use Failure.
+	// Evidence is a human-readable explanation of the verdict, split into lines. Programs should use Failure instead.
 	Evidence []string `json:"evidence,omitempty"`
-	// Failure is the reason for the verdict; see [Decisive]. It is nil for a pass, and for a failure that was detected
-	// from outside the run, such as a crash.
+	// Failure is the reason for the verdict; see [Decisive]. It is nil if the run passed or if the failure was detected
+	// from outside the run, as with a crash.
 	Failure *trace.Failure `json:"-"`
-	// Log is nil unless the verdict is Violation and the client is an [adapter.Logger], as guests and drivers are.
+	// Log is set only if the verdict is Violation and the client implements [adapter.Logger], as guests and drivers do.
 	Log *Log `json:"log,omitempty"`
-	// Violations has the [trace.Failure.ID] of each violation that counts or is known: first from the trace, earliest
-	// first, and then from the history.
+	// Violations lists the [trace.Failure.ID] of every violation that counts or was accepted as known. Trace violations
+	// come first, in chronological order, followed by history violations.
 	Violations []string `json:"violations,omitempty"`
-	// Incomplete is true if the run ended early, or failed for a reason other than a violation. Accepting all its
-	// Violations afterwards then does not make it a pass.
+	// Incomplete reports whether the run ended early or failed for a reason other than a violation. An incomplete run
+	// cannot pass, even if all its Violations are later accepted as known.
 	Incomplete bool `json:"incomplete,omitempty"`
 
 	At    trace.Time `json:"at_ns"`      // simulated time of the failure, or of the end of the run
@@ -46,22 +46,22 @@ type Result struct {
 	Steps int64      `json:"steps"`      // number of steps taken
 	Ops   int64      `json:"operations"` // number of operations in the history
 
-	// FailFast says that the run had [Config.FailFast] set.
+	// FailFast records whether [Config.FailFast] was set.
 	FailFast bool `json:"-"`
-	// Score says which of the selected invariants the run exercised and broke.
+	// Score records which of the selected invariants the run exercised and which it violated.
 	Score invariant.Score `json:"-"`
-	// Injected has the kinds of faults that were injected.
+	// Injected is the set of faults injected during the run.
 	Injected fault.Set `json:"-"`
-	// Summary says what the run tested.
+	// Summary holds statistics on what the run tested.
 	Summary summary.Summary `json:"summary,omitzero"`
 }
 
-// ID returns the identity of a failure, as [trace.Failure.ID] does, or "pass". Findings, replay files and lists of
-// known violations all use it.
+// ID returns the failure ID (see [trace.Failure.ID]), or "pass" if the run passed. Findings, replay files and lists of
+// known violations all identify failures by this ID.
 func (r *Result) ID() string { return cmp.Or(trace.JoinID(r.Property, r.Symptom), r.Verdict.String()) }
 
-// Fails reports whether r counts as a failure. Every verdict but [Pass] does, except for the violation of an assumption
-// that the scenario breaks on purpose.
+// Fails reports whether r counts as a failure. Any verdict other than [Pass] counts, unless it reports a server
+// assumption that the scenario breaks deliberately.
 func (r *Result) Fails() bool {
 	return r.Verdict != Pass && Decide(&trace.Failure{Property: r.Property}, r.Spec) != Expected
 }
@@ -71,13 +71,13 @@ func (r *Result) Crashed() bool { return property.IsCrash(r.Property) }
 
 // SameRun reports whether r and other have the same trace, and the same verdict for the same reasons.
 func (r *Result) SameRun(other *Result) bool {
-	// A log may have process IDs and addresses. So may the other errors of a driver.
+	// Quoted logs and driver errors can contain process IDs and addresses, which vary from run to run.
 	mayVary := r.Driver != "" || r.Failure != nil && r.Failure.QuotesLog
 	return r.ID() == other.ID() && r.Hash == other.Hash && r.Steps == other.Steps && r.Score == other.Score &&
 		slices.Equal(r.Violations, other.Violations) && (mayVary || slices.Equal(r.Evidence, other.Evidence))
 }
 
-// clientAtFault reports whether r is a failure within the client, which holds even if the simulator has a bug.
+// clientAtFault reports whether r is a failure inside the client, which a simulator bug could not explain.
 func (r *Result) clientAtFault() bool {
 	return slices.Contains([]string{
 		adapter.PropertySlotLeak, adapter.PropertyPanic, adapter.PropertyHang, adapter.PropertyInterface,
@@ -85,7 +85,7 @@ func (r *Result) clientAtFault() bool {
 	}, r.Property)
 }
 
-// decide sets the verdict, the violations and the broken rules of r, given all the failures of its run.
+// decide sets r's verdict, violations and broken rules from the run's complete list of failures.
 func (r *Result) decide(failures []*trace.Failure) {
 	r.Verdict = Pass
 	decisive := Decisive(failures, r.Spec)
@@ -103,13 +103,13 @@ func (r *Result) decide(failures []*trace.Failure) {
 		default:
 			r.Incomplete = true
 			if f != decisive && VerdictOf(f) != Unknown {
-				r.Evidence = append(r.Evidence, fmt.Sprintf("the run also has the result %v: %s", VerdictOf(f), f.ID()))
+				r.Evidence = append(r.Evidence, fmt.Sprintf("the run also reported %v: %s", VerdictOf(f), f.ID()))
 			}
 		}
 	}
 }
 
-// addViolation records a violation that counts or is known.
+// addViolation records a violation that either counts against the run or was accepted as known.
 func (r *Result) addViolation(f *trace.Failure) {
 	if id := f.ID(); !slices.Contains(r.Violations, id) {
 		r.Violations = append(r.Violations, id)
@@ -119,7 +119,7 @@ func (r *Result) addViolation(f *trace.Failure) {
 	r.Score.Broken |= broken
 }
 
-// setFailure makes a copy of f the reason for the verdict.
+// setFailure stores a copy of f in r and derives the verdict from it.
 func (r *Result) setFailure(f *trace.Failure) {
 	f = new(*f)
 	// If the failure is named after a rule that is not selected, explain why it counts.
@@ -142,16 +142,16 @@ func (r *Result) setFailure(f *trace.Failure) {
 
 //go:generate go tool -modfile=../.ci/go.mod stringer -type=Verdict -linecomment
 
-// Verdict classifies the result of a run. The zero value is not a verdict.
+// Verdict classifies the result of a run. The zero value is invalid.
 type Verdict uint8
 
-// The verdicts.
+// Possible verdicts.
 const (
 	// Pass means that all checks passed.
 	Pass Verdict = iota + 1 // pass
 	// Violation means that the client violated a property.
 	Violation // violation
-	// Assumption means that the server broke an assumption of the protocol, as some scenarios make it do.
+	// Assumption means that the server broke a protocol assumption. Some scenarios cause this deliberately.
 	Assumption // assumption
 	// Unknown means that a limit was reached before the checks were complete.
 	Unknown // unknown
@@ -162,7 +162,7 @@ const (
 // MarshalText returns the verdict's name.
 func (v Verdict) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
 
-// UnmarshalText parses a verdict's name, and returns an error for any other text.
+// UnmarshalText parses a verdict's name. It returns an error if the name is unknown.
 func (v *Verdict) UnmarshalText(text []byte) error {
 	for known := Pass; known <= InternalError; known++ {
 		if known.String() == string(text) {
@@ -182,7 +182,7 @@ func (h Hash) String() string { return fmt.Sprintf("%016x", uint64(h)) }
 // MarshalText returns h as 16 hexadecimal digits.
 func (h Hash) MarshalText() ([]byte, error) { return []byte(h.String()), nil }
 
-// UnmarshalText parses exactly 16 hexadecimal digits, and returns an error for any other text.
+// UnmarshalText parses a hash. It returns an error unless text is exactly 16 hexadecimal digits.
 func (h *Hash) UnmarshalText(text []byte) error {
 	n, err := strconv.ParseUint(string(text), 16, 64)
 	if err != nil || len(text) != 16 {

@@ -27,20 +27,23 @@ import (
 )
 
 const (
-	// stepsAfterFailure bounds how long a run goes on after a failure that counts. Nearly all runs are shorter, but a
+	// stepsAfterFailure limits how many steps a run continues after it fails. Nearly all runs finish sooner, but a
 	// broken client may never become quiescent.
 	stepsAfterFailure = 4096
-	// scrambleSteps is the number of unrelated steps that a cluster takes after it was copied.
+	// scrambleSteps is how many steps of an unrelated simulation continueOnCopy runs on the original cluster, to expose
+	// any memory it shares with the copy.
 	scrambleSteps = 256
 )
 
-// A Runner executes one simulation after another and reuses its memory. It is not safe for concurrent use.
+// A Runner runs simulations one at a time, reusing memory between them. It is not safe for concurrent use.
 type Runner struct {
-	// Watch, if not nil, is called with true before code of the client runs, and with false afterwards, also in the
-	// repetitions of [Config.Repeat]. It tells a supervisor whom to blame for a hang or a crash.
+	// Watch, if not nil, is called with true before client code runs and with false afterward. It lets a supervisor
+	// attribute a hang or crash to either the client or the simulator. It is also called during the extra runs made by
+	// [Config.Repeat].
 	Watch func(inClient bool)
-	// OnStep, if not nil, is called with the number and the time of each step before anything happens in it, also in
-	// the repetitions. Step 0 sets the run up. It tells a supervisor in which step something was printed.
+	// OnStep, if not nil, is called at the start of each step with the step's number and time. Step 0 sets up the run.
+	// OnStep lets a supervisor match printed output to steps. It is also called during the extra runs made by
+	// [Config.Repeat].
 	OnStep func(step int64, at trace.Time)
 
 	adapter   *adapter.Adapter
@@ -50,20 +53,21 @@ type Runner struct {
 	effects   summary.EffectCounter
 	checker   *checker.Checker
 	source    choice.Seeded
-	probes    probe.Counts // hits of the current run
-	allProbes probe.Counts // hits of the finished runs since TakeProbes
+	probes    probe.Counts // probe hits in the current run
+	allProbes probe.Counts // probe hits in all runs completed since the last TakeProbes call
 
-	// The history and the score up to the step in which the server broke an assumption, if it did.
+	// Snapshots of the history and score, taken when the server first breaks an assumption.
 	honest      recorder.Recorder
 	honestScore invariant.Score
 
-	firstDeadlines deadlines // of the latest run
+	firstDeadlines deadlines // the clients' initial deadlines in the latest run
 }
 
-// deadlines has the deadline of each client. Those that clients start with are their only output without an event.
+// deadlines holds one deadline per client. Repeated runs compare the initial deadlines separately, because they are the
+// only client output that produces no trace event.
 type deadlines = [trace.MaxClients]trace.Time
 
-// NewRunner returns a Runner for the clients of a. If a is nil, it runs this module's client core.
+// NewRunner returns a Runner that tests the client provided by a. If a is nil, it tests this module's client core.
 func NewRunner(a *adapter.Adapter) *Runner {
 	a = cmp.Or(a, core.Default)
 	r := &Runner{adapter: a, cluster: cluster.New(a), checker: checker.New()}
@@ -73,7 +77,8 @@ func NewRunner(a *adapter.Adapter) *Runner {
 	return r
 }
 
-// Close releases the resources of the Runner's clients. The core has none. A later Run creates new clients.
+// Close releases any resources held by the Runner's clients; the core holds none. Calling Run again creates new
+// clients.
 func (r *Runner) Close() error {
 	if r.spare == nil {
 		return r.cluster.Close()
@@ -81,8 +86,8 @@ func (r *Runner) Close() error {
 	return errors.Join(r.cluster.Close(), r.spare.Close())
 }
 
-// Spec returns what r runs when it is given s: the canonical form of s, with the client of r. It returns an error if s
-// is invalid, names an unknown scenario or another client, fails [CheckApplicable], or if the adapter is incomplete.
+// Spec returns the canonical form of s with r's client filled in. It returns an error if s is invalid, names an unknown
+// scenario or a different client, or fails [CheckApplicable], or if r's adapter is incomplete.
 func (r *Runner) Spec(s Spec) (Spec, error) {
 	own, _ := Spec{Client: r.adapter.Name, Driver: r.adapter.Driver}.Canonical() // Only the client matters.
 	s, err := s.Canonical()
@@ -96,14 +101,14 @@ func (r *Runner) Spec(s Spec) (Spec, error) {
 		return s, fmt.Errorf("there is no scenario %q", s.Scenario)
 	}
 	if named := s.OnlyClient(); named != (Spec{}) && named != own.OnlyClient() {
-		return s, fmt.Errorf("the runner has the client %q, not %q", own.ClientName(), s.ClientName())
+		return s, fmt.Errorf("the runner's client is %q, not %q", own.ClientName(), s.ClientName())
 	}
 	s.Client, s.Driver = own.Client, own.Driver
 	return s, CheckApplicable(s, r.adapter)
 }
 
-// CheckApplicable returns an error if s names a check or a fault that cannot apply to the clients of a, or a fault that
-// belongs to another scenario. A group applies if any of its members does.
+// CheckApplicable returns an error if s selects a check or fault that the adapter's client does not support, or a fault
+// that belongs to a different scenario. A group is supported if any of its members is.
 func CheckApplicable(s Spec, a *adapter.Adapter) error {
 	if err := scenario.CheckFaults(s, a); err != nil {
 		return err
@@ -122,10 +127,10 @@ func CheckApplicable(s Spec, a *adapter.Adapter) error {
 	return nil
 }
 
-// TakeProbes returns the hits of every coverage probe since the last call, by name, including the probes with none.
+// TakeProbes returns every coverage probe's hit count since the last call, keyed by name. Zero counts are included.
 func (r *Runner) TakeProbes() map[string]uint64 { return r.allProbes.Take() }
 
-// Run is like the function [Run], for the Runner's client. It also returns an error if the client could not be tested.
+// Run is like the package-level [Run] but uses r's client. It also returns an error if the client could not be tested.
 func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 	if c.Spec, err = r.Spec(c.Spec); err != nil {
 		return Result{}, err
@@ -184,8 +189,8 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 	return res, nil
 }
 
-// score returns how the run exercised the selected invariants while the server kept its assumptions. It marks none as
-// broken, because that depends on which failures count.
+// score returns which of the selected invariants the run exercised while the server was behaving correctly. It leaves
+// Broken empty; Result.decide fills it in once it knows which failures count.
 func (r *Runner) score(selected rule.Set) invariant.Score {
 	score := r.cluster.Score()
 	if r.cluster.ServerAtFault() {
@@ -196,7 +201,7 @@ func (r *Runner) score(selected rule.Set) invariant.Score {
 	return score
 }
 
-// conclude runs the checks that need the whole run, adds their failures to the given ones, and completes res.
+// conclude runs the end-of-run checks and completes res, using both their failures and the ones passed in.
 func (r *Runner) conclude(res *Result, failures []*trace.Failure) {
 	r.history.Stop(r.cluster.Now())
 	run := summary.Run{
@@ -217,16 +222,16 @@ func (r *Runner) conclude(res *Result, failures []*trace.Failure) {
 	res.Log = r.logOf(res)
 }
 
-// mustCatchServer reports whether a deliberate server fault was certain to show in this run.
+// mustCatchServer reports whether a deliberate server fault is guaranteed to be detectable in this run.
 func (r *Runner) mustCatchServer() bool {
 	if r.cluster.Score().Broken.Has(rule.NoResend) {
 		return false // If a client repeats an acquire that was denied, the server may legally grant it.
 	}
-	return r.cluster.Quiescent() || r.cluster.Overdue() // A lease that never ends shows only when its time is up.
+	return r.cluster.Quiescent() || r.cluster.Overdue() // An early stop can hide a lease that never expires.
 }
 
-// checkSelfTest returns a failure if the invariants missed a deliberate server fault, or reported the assumption that
-// the scenario breaks although its fault was never injected.
+// checkSelfTest returns a failure if the invariants missed a deliberate server fault, or if they reported the
+// scenario's server fault even though it was never injected.
 func (r *Runner) checkSelfTest(run *summary.Run, scenarioName string) []*trace.Failure {
 	isDeclared := func(f *trace.Failure) bool { return scenario.Declares(scenarioName, f.Property) }
 	var note string
@@ -234,15 +239,15 @@ func (r *Runner) checkSelfTest(run *summary.Run, scenarioName string) []*trace.F
 	case run.SelfTest && !run.Caught:
 		note = fmt.Sprintf("the server broke %s with the fault %v, and no invariant reported it", f.Row().Breaks, f)
 	case f == fault.None && slices.ContainsFunc(r.cluster.Failures(), isDeclared):
-		note = "an invariant reported a broken assumption, but no fault had made the server break one"
+		note = "an invariant reported a broken assumption, but no server fault was injected"
 	default:
 		return nil
 	}
 	return []*trace.Failure{{Property: property.SelfTest, Notes: []string{note}}}
 }
 
-// checkEnding returns a failure if the run was stopped before it was quiescent. If an earlier failure stopped it, that
-// failure is more severe, and the step limit only marks the result as incomplete.
+// checkEnding returns a failure if the run stopped before the cluster became quiescent. If an earlier failure stopped
+// the run, that failure takes precedence, and the step-limit failure only marks the result as incomplete.
 func (r *Runner) checkEnding() []*trace.Failure {
 	switch c := r.cluster; {
 	case c.Quiescent(), c.Halted():
@@ -262,7 +267,7 @@ func (r *Runner) checkHistory(run *summary.Run) []*trace.Failure {
 		return failures
 	}
 
-	// Only a separate check of the history before the server's fault can show which violations are the client's.
+	// To find the violations the client is responsible for, separately check the history up to the server fault.
 	for _, f := range failures {
 		f.AfterServerFault = true
 	}
@@ -271,7 +276,7 @@ func (r *Runner) checkHistory(run *summary.Run) []*trace.Failure {
 	return append(earlier, failures...)
 }
 
-// checkRecorded checks one recorded history, and attributes each violation to a step and to clients.
+// checkRecorded checks a recorded history and annotates each violation with its step and the clients involved.
 func (r *Runner) checkRecorded(recorded *recorder.Recorder) (*checker.Result, []*trace.Failure) {
 	h := recorded.History()
 	checked := r.checker.Check(h)
@@ -288,8 +293,8 @@ func (r *Runner) checkRecorded(recorded *recorder.Recorder) (*checker.Result, []
 	return &checked, failures
 }
 
-// simulate resets the cluster and steps it until it is quiescent, cannot go on, or reaches a limit. It returns all the
-// failures that it observed.
+// simulate resets the cluster and runs it until it becomes quiescent, halts or reaches a limit. It returns all failures
+// observed along the way.
 func (r *Runner) simulate(p *cluster.Params, c *Config) []*trace.Failure {
 	r.cluster.SetWatch(r.Watch)
 	r.cluster.SetOnStep(r.OnStep)
@@ -301,8 +306,8 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) []*trace.Failure {
 	r.firstDeadlines = r.cluster.Deadlines()
 
 	var first *trace.Failure // the first failure that counts
-	seen := 0                // the number of all failures
-	honest := true           // the server has kept its assumptions so far
+	seen := 0                // number of failures examined so far
+	honest := true           // the server has not broken an assumption yet
 	states := map[string]int64{}
 	for more := true; more && r.cluster.Steps() < p.StepsMax && !r.cluster.Overdue(); {
 		if c.EventsFrom == r.cluster.Steps()+1 {

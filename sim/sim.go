@@ -1,18 +1,21 @@
 // Package sim is a deterministic simulator for Ticketing clients.
 //
-// [Run] runs the real client core against a simulated network, clock and lock server, and injects faults. The history
-// of calls and returns must be linearizable (package checker), and the trace must satisfy the invariants (package
-// invariant). A [Runner] does the same for any [Client].
+// Call [Run] to simulate one seed. It runs the real client core against a simulated network, clock and lock server
+// while injecting faults. It then checks that the history of calls and returns is linearizable (package checker) and
+// that the trace satisfies the invariants (package invariant). Use a [Runner] to test any other [Client], or package
+// simtest to run many seeds from a Go test.
 //
-// A seed gives the same run on every machine. The folders are layers, and each imports only those listed before it:
+// A seed produces the same run on every machine.
 //
-//	engine                      choices, the clock, state encoding, the lock server
-//	adapter                     the ways in for a client
-//	property, spec, summary     what describes a run and its result
-//	internal                    the event loop, the recorder of histories, scenarios
-//	(this package)              one run
+// The subdirectories form layers. Each layer imports only the layers listed before it:
+//
+//	engine                      random choices, the clock, state encoding, the lock server
+//	adapter                     adapters that connect clients to the simulator
+//	property, spec, summary     types that describe a run and its result
+//	internal                    the event loop, the history recorder, scenarios
+//	(this package)              a single run
 //	tool                        many runs: sweeps, the model checker, replay files, reports
-//	simtest, example, drivers   what users start from
+//	simtest, example, drivers   starting points for testing your own client
 package sim
 
 import (
@@ -24,67 +27,70 @@ import (
 	"ticketing/sim/spec"
 )
 
-// Run executes the simulation that seed names and checks it. A failed check is reported in the Result; the only error
-// is an invalid Config. To run many seeds, or a client of your own, use a [Runner].
+// Run runs and checks the simulation for the given seed. Failed checks are reported in the Result; Run returns an error
+// only if c is invalid. To run many seeds or to test your own client, use a [Runner].
 func Run(seed uint64, c Config) (Result, error) { return NewRunner(nil).Run(seed, c) }
 
-// A Spec says what to run: the scenario, the client, the checks, sizes and faults. See package spec for its fields.
+// A Spec selects the scenario, client, checks, sizes and faults of a run. See [spec.Spec] for its fields.
 type Spec = spec.Spec
 
-// A Client is the interface through which any lock client enters the simulator. See package adapter for its methods.
+// Client is the interface the simulator uses to drive a lock client. See [adapter.Client] for its methods.
 type Client = adapter.Client
 
-// Config says what to run and how. The zero value is what a sweep runs by default.
+// Config configures a run. The zero value selects the same defaults as a sweep.
 type Config struct {
-	// Spec need not name the client, which is that of the Runner.
+	// Spec specifies what to simulate. It may omit the client, because a Runner always uses its own.
 	Spec
 
-	// FailFast ends the run at the first failure that counts. Otherwise it goes on for up to 4,096 steps, so that one
-	// broken rule hides no other in [Result.Score].
+	// FailFast ends the run at the first failure that counts (see [Decide]). By default the run continues for up to
+	// 4,096 more steps, so that one broken rule does not mask others in [Result.Score].
 	FailFast bool
-	// Source replaces the seed as the source of all draws, if it is not nil. Replay and shrinking use it.
+	// Source, if not nil, supplies all random draws instead of the seed. It is used for replaying and shrinking.
 	Source choice.Source
-	// StepsMax lowers the scenario's step limit, if it is positive. A run that reaches the limit is [Unknown].
+	// StepsMax, if positive, lowers the scenario's step limit. A run that reaches the limit is reported as [Unknown].
 	StepsMax int64
-	// CloneEvery, if positive, replaces the cluster with a copy of itself at this interval of steps. The result must
-	// not change; this tests the copying that model checking relies on. It is ignored if the client is no Cloner.
+	// CloneEvery, if positive, replaces the cluster with a copy of itself every CloneEvery steps, which must not affect
+	// the result. This tests the copying code the model checker relies on. CloneEvery is ignored unless the client
+	// implements [adapter.Cloner].
 	CloneEvery int64
-	// NewClients keeps the Runner from reusing the clients of its earlier runs, in which a buggy Reset may have left
-	// something behind. It is ignored for a client that is Sandboxed, because that starts every run afresh.
+	// NewClients makes the Runner create new clients instead of reusing them, in case a buggy Reset leaves state behind
+	// from an earlier run. It is ignored for sandboxed clients, which always start from a clean state.
 	NewClients bool
-	// Repeat runs the simulation with new clients, and then up to a hundred times more in ways that must not change
-	// it: as it is, without reusing read buffers, after other simulations, and on copies. The first difference violates
-	// client-determinism or nondeterminism, unless the run breaks a rule by itself, which then remains the verdict.
-	// Repeat implies FailFast. The callbacks see only the first run.
+	// Repeat checks that the run is deterministic. The simulation runs once with new clients, then up to a hundred more
+	// times in ways that must not affect the result: unchanged, without reusing read buffers, after other simulations,
+	// and on copies of the cluster. The first difference is reported as a client-determinism or nondeterminism failure.
+	// If the original run already breaks a rule, that violation remains the verdict.
+	//
+	// Repeat implies FailFast. The callbacks below are called only for the first run.
 	Repeat bool
 
 	// Start, if not nil, is called before the run.
 	Start func(*trace.Header)
 	// Event, if not nil, is called with every event. The event is valid only during the call.
 	Event func(*trace.Event)
-	// EventsFrom is the first step whose events Event gets. Tracing the earlier ones would slow a long run down.
+	// EventsFrom is the first step for which Event is called. Skipping earlier steps speeds up long runs.
 	EventsFrom int64
-	// Stacks, if not nil, is called when the run has ended, for each client that is an [adapter.StackDumper].
+	// Stacks, if not nil, is called at the end of the run for each client that implements [adapter.StackDumper].
 	Stacks func(client int16, lines []string)
 
 	keepReads bool // see cluster.Cluster.KeepReads
 }
 
-// Scenarios yields the name of each scenario and one line on it, starting with [spec.Mix].
+// Scenarios yields each scenario's name and one-line description, starting with [spec.Mix].
 func Scenarios(yield func(name, about string) bool) {
 	if !yield(spec.Mix, "The default: each seed selects one of the other scenarios.") {
 		return
 	}
 	for _, s := range &scenario.All {
 		if s.Breaks != fault.None {
-			s.About += " The server breaks " + s.Breaks.Row().Breaks + " on purpose, for the checks to catch."
+			s.About += " The server deliberately breaks " + s.Breaks.Row().Breaks + " to test the checkers."
 		}
 		if !yield(s.Name, s.About) {
 			return
 		}
 	}
 	for _, s := range &scenario.Outages {
-		if !yield(s.Name, "An outage of the benchmark, and no part of the mix. "+s.About) {
+		if !yield(s.Name, "A benchmark outage, not part of the mix. "+s.About) {
 			return
 		}
 	}

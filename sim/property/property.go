@@ -1,5 +1,6 @@
-// Package property lists everything that a run can violate: the rules, the conditions of linearizability, and what the
-// simulator itself checks. The property of a result is the ID of one of them, or of a limit that the run has reached.
+// Package property lists the properties a run can violate: the protocol rules, the linearizability conditions and the
+// simulator's own checks. A result's Property field holds the ID of one of these properties, or of a limit the run
+// reached.
 package property
 
 import (
@@ -10,10 +11,10 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// The IDs of the properties that only the simulator reports. Package adapter has those that a client may report too.
+// IDs of properties that only the simulator reports. Package adapter defines the ones a client can also report.
 const (
 	Quiescence     = "quiescence"
-	Livelock       = "livelock" // only in a scope; see package explore
+	Livelock       = "livelock" // checked only in model-checking scopes; see package explore
 	Crash          = "crash"    // see sweep.Isolate
 	Clone          = "clone-differs"
 	Nondeterminism = "nondeterminism"
@@ -21,24 +22,25 @@ const (
 	ValidHistory   = "valid-history"
 )
 
-// The IDs of the internal errors that are detected from outside a run. They are not among [All].
+// IDs of internal errors detected from outside a run. [All] does not include them.
 const (
 	SimulatorPanic = "simulator-panic" // code outside the client panicked
-	SimulatorCrash = "simulator-crash" // code outside the client ended a worker process
+	SimulatorCrash = "simulator-crash" // code outside the client crashed a worker process
 	SimulatorHang  = "simulator-hang"  // code outside the client hung
 	AdapterError   = "adapter-error"   // the client could not be tested
 )
 
-// The IDs of the limits that leave the verdict unknown. They are not among [All].
+// IDs of limits that cause an unknown verdict when reached. [All] does not include them.
 const (
 	StepLimit    = "steps"         // the simulation reached its step limit
-	HistoryLimit = "history-steps" // Porcupine ran out of its budget
+	HistoryLimit = "history-steps" // Porcupine exhausted its step budget
 )
 
-// CheckersDisagree is the ID of the internal error in which the linear pass and Porcupine disagree about a history.
+// CheckersDisagree is the ID of the internal error reported when the checker's linear pass and Porcupine disagree about
+// a history.
 const CheckersDisagree = string(checker.InternalError)
 
-// All returns every property: those of the simulator, of package rule, and of the linearizability checker.
+// All returns every property defined by the simulator, package rule and the linearizability checker.
 func All() []checker.Property {
 	all := slices.Clone(ofSimulator)
 	for _, r := range &rule.All {
@@ -51,14 +53,14 @@ func All() []checker.Property {
 	return append(all, checker.Properties...)
 }
 
-// sourceOf follows the statement of a rule, so that a finding says whether it breaks the contract or the policy.
+// sourceOf holds the suffix appended to a rule's statement to show whether it belongs to the contract or the policy.
 var sourceOf = map[rule.Kind]string{
-	rule.Basic:     " (The contract of every client.)",
-	rule.Guarantee: " (The contract of every client.)",
-	rule.Policy:    " (The policy of our core: see client/POLICY.md, and .github/RULES.md for the check.)",
+	rule.Basic:     " (Part of the contract for all clients.)",
+	rule.Guarantee: " (Part of the contract for all clients.)",
+	rule.Policy:    " (Part of our core's policy; see client/POLICY.md, and .github/RULES.md for how it is checked.)",
 }
 
-// Find returns the property with the given ID, and whether there is one.
+// Find returns the property with the given ID and reports whether it exists.
 func Find(id string) (checker.Property, bool) {
 	for _, p := range All() {
 		if p.ID == id {
@@ -68,18 +70,18 @@ func Find(id string) (checker.Property, bool) {
 	return checker.Property{}, false
 }
 
-// OfHistory reports whether the linearizability checker reports this property, which it does at the end of a run.
+// OfHistory reports whether the property is checked by the linearizability checker at the end of a run.
 func OfHistory(id string) bool {
 	hasID := func(p checker.Property) bool { return p.ID == id }
 	return id == ValidHistory || slices.ContainsFunc(checker.Properties, hasID)
 }
 
-// NeedsRepeat reports whether a property is about several runs, so that checking it takes sim.Config.Repeat.
+// NeedsRepeat reports whether checking the property requires comparing several runs (see sim.Config.Repeat).
 func NeedsRepeat(id string) bool {
 	return id == adapter.PropertyDeterminism || id == Nondeterminism || id == Clone
 }
 
-// IsCrash reports whether a run that fails with this ID has crashed or hung, in the client or in the simulator.
+// IsCrash reports whether id denotes a crash or hang in either the client or the simulator.
 func IsCrash(id string) bool {
 	return id == Crash || id == adapter.PropertyHang || id == SimulatorCrash || id == SimulatorHang
 }
@@ -93,15 +95,15 @@ var ofSimulator = []checker.Property{
 	},
 	{
 		ID:        Livelock,
-		Statement: "Every run of a scope ends.",
+		Statement: "Every run of a scope terminates.",
 		Rules:     []string{"deadline", "shut-down"},
-		Title:     "The cluster can go on for ever.",
+		Title:     "The cluster can run forever.",
 	},
 	{
 		ID:        adapter.PropertySlotLeak,
-		Statement: "Each slot of the client's tables is either in use or free.",
+		Statement: "Every slot in the client's tables is either in use or free.",
 		Rules:     []string{"own-capacity"},
-		Title:     "The client leaks slots of its tables.",
+		Title:     "The client leaks table slots.",
 	},
 	{
 		ID:        adapter.PropertyPanic,
@@ -110,7 +112,7 @@ var ofSimulator = []checker.Property{
 	},
 	{
 		ID:        Crash,
-		Statement: "The client does not end the process, as a stack overflow, a fatal error or os.Exit does.",
+		Statement: "The client does not terminate the process, as with a stack overflow, fatal error or os.Exit.",
 		Title:     "The client crashed the process.",
 	},
 	{
@@ -120,24 +122,24 @@ var ofSimulator = []checker.Property{
 	},
 	{
 		ID:        adapter.PropertyInterface,
-		Statement: "The client keeps to the interface sim.Client.",
+		Statement: "The client follows the rules of the sim.Client interface.",
 		Rules:     []string{"generations", "order", "torn-stream"},
 		Title:     "The client produced an effect that cannot be performed, or misused a buffer.",
 	},
 	{
 		ID:        adapter.PropertyDeterminism,
-		Statement: "Given the same inputs, the client does the same.",
-		Title:     "The client behaves differently in two runs of one seed.",
+		Statement: "Given the same inputs, the client behaves the same way.",
+		Title:     "The client behaves differently in two runs of the same seed.",
 	},
 	{
 		ID:        ValidHistory,
-		Statement: "The calls and returns of the client form a well-formed history.",
-		Title:     "A call returned something that it cannot return.",
+		Statement: "The client's calls and returns form a well-formed history.",
+		Title:     "A call returned an impossible result.",
 	},
 	{
 		ID:        Nondeterminism,
-		Statement: "Given the same seed, the simulator does the same.",
-		Title:     "The simulator behaves differently in two runs of one seed.",
+		Statement: "Given the same seed, the simulator behaves the same way.",
+		Title:     "The simulator behaves differently in two runs of the same seed.",
 	},
 	{
 		ID:        Clone,
@@ -147,29 +149,29 @@ var ofSimulator = []checker.Property{
 	{
 		ID:        SelfTest,
 		Statement: "If the server breaks an assumption on purpose, the invariants report it.",
-		Title:     "The invariants have missed a fault of the server.",
+		Title:     "The invariants missed a server fault.",
 	},
 	{
 		ID:        adapter.PropertyCloseLeak,
-		Statement: "After Close, no goroutine, connection or timer of the client is left.",
+		Statement: "After Close, the client leaves no goroutines, connections or timers behind.",
 		Rules:     []string{"shut-down"},
 		Title:     "The client left something running after it was closed.",
 	},
 	{
 		ID:        adapter.PropertyLeak,
-		Statement: "The client's goroutines and sockets do not grow with its past connections or calls.",
+		Statement: "The client does not accumulate goroutines or sockets from past connections or calls.",
 		Rules:     []string{"own-capacity"},
-		Title:     "The client leaks while it runs.",
+		Title:     "The client leaks resources while running.",
 	},
 	{
 		ID:        adapter.PropertyIOLoop,
-		Statement: "The I/O loop feeds the core every event once, in order and in time, and performs its effects.",
+		Statement: "The I/O loop feeds the core every event once, in order and on time, and performs its effects.",
 		Rules:     []string{"sent-per-frame", "generations"},
 		Title:     "The I/O loop broke its contract with the core.",
 	},
 	{
 		ID:        adapter.PropertyReports,
-		Statement: "Callers get what the core decided, and what the API promises.",
+		Statement: "Callers receive the outcomes the core decided, and the API's guarantees hold.",
 		Rules:     []string{"match"},
 		Title:     "The client did not do what it reported or promised.",
 	},

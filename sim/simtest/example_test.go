@@ -11,7 +11,7 @@ import (
 	"ticketing/sim/simtest"
 )
 
-// buggyStep is the step of a core that reports an acquire that timed out as busy.
+// buggyStep is a step function that wrongly reports a timed-out acquire as busy.
 func buggyStep(c demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 	effects := c.Step(now, in)
 	for i := range effects {
@@ -22,7 +22,7 @@ func buggyStep(c demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 	return effects
 }
 
-// This example finds the bug in a core. A test would pass the same Options to [simtest.Run].
+// This example finds a bug in a modified core. A test would pass the same Options to [simtest.Run].
 func Example() {
 	failures, err := simtest.Failures(simtest.Options{
 		Spec:    sim.Spec{Scenario: "calm", Ops: 32},

@@ -13,50 +13,52 @@ import (
 	"ticketing/sim/adapter/wasm"
 )
 
-// declareInputs keeps go test from reusing a result after the code of a guest or a driver has changed. The go command
-// notices only the packages that a test imports and the files that it opens, not what a child process reads. Call it
-// after the runs, with a time before the client was compiled.
+// declareInputs prevents go test from reusing a cached result after a guest's or driver's code changes. The go command
+// tracks the packages a test imports and the files it opens, but not files read by child processes.
+//
+// Call declareInputs after the runs finish. The began argument must be a time before the client was compiled.
 func declareInputs(ctx context.Context, a *adapter.Adapter, began time.Time) {
 	switch {
-	case a.Driver != "": // Nobody can list all that a driver may load.
+	case a.Driver != "": // There is no way to list every file a driver might load.
 		forbidReuse()
 	case a.Guest:
 		paths, err := wasm.Sources(ctx, a.Name)
 		for _, path := range paths {
 			declare(path)
 		}
-		// The go command looks at the files when the test has ended, so it would credit the result to an edit that was
-		// saved meanwhile.
+		// The go command inspects the files only after the test ends. If a file was edited during the test, the result
+		// would be cached for code that never ran.
 		if err != nil || slices.ContainsFunc(paths, func(path string) bool { return changedSince(path, began) }) {
 			forbidReuse()
 		}
 	}
 }
 
-// changedSince reports whether the file at path, or one in that directory, may have changed after the given time.
+// changedSince reports whether path may have been modified after t. For a directory, it also checks the entries.
 func changedSince(path string, t time.Time) bool {
-	const resolution = 2 * time.Second // of the coarsest file systems
+	const resolution = 2 * time.Second // timestamp resolution of the coarsest file systems
 	isNew := func(info fs.FileInfo, err error) bool { return err != nil || info.ModTime().After(t.Add(-resolution)) }
 	entries, _ := os.ReadDir(path)
 	return isNew(os.Stat(path)) || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return isNew(e.Info()) })
 }
 
-// forbidReuse makes the result of the test depend on its executable, which is gone when the go command runs again.
+// forbidReuse defeats test caching by making the result depend on the test binary, which go test deletes afterward.
 func forbidReuse() {
 	if executable, err := os.Executable(); err == nil {
 		declare(executable)
 	}
 }
 
-// declare makes the result of the test depend on the file at the absolute path, or on all files of that directory.
+// declare makes the cached test result depend on path, which must be absolute. If path is a directory, the result
+// depends on all the files in it.
 func declare(path string) {
-	// The go command ignores files outside the module of the test, such as those of a module that replaces another. It
-	// goes by how a path starts, so spell this one from the working directory, with as many ".." as it takes. Those
-	// lead upwards from the true directory, not from a symbolic link to it.
+	// The go command ignores files outside the test's module, such as files in a replacement module. It checks only the
+	// path's prefix, so rewrite the path to start with the working directory, followed by as many ".." elements as
+	// needed. Resolve symbolic links first, because ".." refers to the parent of the real directory.
 	workDir, _ := os.Getwd()
 	trueDir, _ := filepath.EvalSymlinks(workDir)
 	if relative, err := filepath.Rel(trueDir, path); err == nil {
-		path = strings.Join([]string{workDir, relative}, string(filepath.Separator)) // filepath.Join would undo it.
+		path = strings.Join([]string{workDir, relative}, string(filepath.Separator)) // filepath.Join would remove "..".
 	}
 	if f, err := os.Open(path); err == nil {
 		f.Close()

@@ -11,13 +11,13 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// isolate gives a client worker processes that run the tests up to t, and no other subtest of its parent. In such a
-// process it does not return. Under a debugger, the client stays in this process.
+// isolate returns an adapter that runs the client in worker processes. Each worker re-executes the test binary with
+// only t selected; inside a worker, isolate never returns. Under a debugger, the client runs in the current process.
 func isolate(t *testing.T, a *adapter.Adapter) *adapter.Adapter {
 	return sweep.Debuggable(sweep.Isolate(a, append(testFlags(), "-test.run="+pattern(t.Name()))...))
 }
 
-// testFlags returns the flags of this process that can affect which options a test passes to Run.
+// testFlags returns the command-line flags that could affect the options a test passes to Run.
 func testFlags() (args []string) {
 	flag.Visit(func(f *flag.Flag) {
 		if f.Name == "test.short" || !strings.HasPrefix(f.Name, "test.") {

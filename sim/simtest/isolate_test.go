@@ -27,6 +27,6 @@ func TestCrash(t *testing.T) {
 	c.Env = append(os.Environ(), childEnv+"=1")
 	log, _ := c.CombinedOutput()
 	require.Contains(t, string(log), "--- FAIL: TestCrash/sweep#01/seed=5 ")
-	require.Contains(t, string(log), "the step ends the process: exit status 7")
+	require.Contains(t, string(log), "the process died during this step: exit status 7")
 	require.NotContains(t, string(log), "seed=0")
 }

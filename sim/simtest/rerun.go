@@ -11,11 +11,11 @@ import (
 	"ticketing/sim/tool/report"
 )
 
-// A rerun identifies a single run. It is encoded in the name of a failing subtest, so that go test -run can repeat the
-// run even if the test now asks for other seeds.
+// A rerun identifies a single run. It is encoded in the failing subtest's name, so that go test -run can repeat the run
+// even if the test's seed range has changed.
 type rerun struct {
 	seed    uint64
-	knownID string // a known violation that fails this run anyway, because it was too frequent; usually empty
+	knownID string // if set, a known violation that occurred too often and is therefore not accepted in this run
 }
 
 // String returns the name of the subtest.
@@ -28,12 +28,12 @@ func (r rerun) String() string {
 
 var rerunPattern = regexp.MustCompile(`^\^?seed=(0|[1-9]\d*)(?:,reject=([a-z0-9:.\\-]+))?\$?$`)
 
-// parseRerun returns the run that a value of the -run flag selects in the named sweep, if it selects exactly one.
+// parseRerun parses the value of the -run flag and reports whether it selects exactly one run of the named sweep.
 func parseRerun(runFlag, sweepName string) (r rerun, ok bool) {
 	levels := strings.Split(runFlag, "/")
 	match := rerunPattern.FindStringSubmatch(levels[len(levels)-1])
 	isSubtestOfSweep := strings.Count(runFlag, "/") == strings.Count(sweepName, "/")+1
-	hasAlternatives := strings.Contains(strings.ReplaceAll(runFlag, `\|`, ""), "|") // One may select the whole sweep.
+	hasAlternatives := strings.Contains(strings.ReplaceAll(runFlag, `\|`, ""), "|") // "a|b" may match the whole sweep.
 	if match == nil || !isSubtestOfSweep || hasAlternatives {
 		return r, false
 	}
@@ -41,7 +41,7 @@ func parseRerun(runFlag, sweepName string) (r rerun, ok bool) {
 	return rerun{seed: seed, knownID: strings.ReplaceAll(match[2], `\`, "")}, err == nil
 }
 
-// spec returns s without the entries that accept r.knownID.
+// spec returns s without the known-violation entries that accept r.knownID.
 func (r rerun) spec(s sim.Spec) sim.Spec {
 	_, s.Known = s.Known.Split([]string{r.knownID})
 	return s
@@ -49,7 +49,7 @@ func (r rerun) spec(s sim.Spec) sim.Spec {
 
 var digits = regexp.MustCompile(`\d+`)
 
-// command returns the go test command that repeats r in the named sweep, from any directory of the module.
+// command returns a go test command that repeats r in the named sweep. It works from any directory in the module.
 func (r rerun) command(sweepName string) string {
 	// The subtests between the test function and the sweep may be named after their seeds, so match any number there.
 	levels := strings.Split(pattern(sweepName), "/")

@@ -1,15 +1,17 @@
-// Package simtest runs a small sweep inside go test, on this module's client or on your own:
+// Package simtest simulates a range of seeds from a Go test, using either this module's client or your own:
 //
 //	func TestSeeds(t *testing.T) {
 //		simtest.Run(t, simtest.Options{Spec: sim.Spec{Client: "./simguest"}})
 //	}
 //
-// It has the same checks as "ticketsim sweep": some seeds are repeated to check that the client is deterministic, a
-// known violation may not be far more frequent than its share says, and a sweep of the core that is long enough must
-// hit its coverage probes.
+// It applies the same checks as "ticketsim sweep". In particular:
 //
-// Each distinct failure becomes a subtest. Its log has the violated property, a shrunk counterexample and the command
-// that reproduces it. To keep an HTML page of the run as well, use go test -artifacts.
+//   - Some seeds are repeated to verify that the client is deterministic.
+//   - A known violation must not occur much more often than its declared percentage.
+//   - A sufficiently long sweep of the core must hit its coverage probes.
+//
+// Each distinct failure is reported as a subtest, whose log shows the violated property, a shrunk counterexample and a
+// command to reproduce it. Use go test -artifacts to also save an HTML report of the run.
 //
 // See sim/README.md for how to connect a client.
 package simtest
@@ -40,21 +42,24 @@ import (
 
 // Options configure a sweep. The zero value tests this module's core on a mix of all scenarios.
 type Options struct {
-	// Spec says what to run. Its Client is a main package that connects a Go client to the simulator, as an import path
-	// or relative to the directory of the test; see [wasm.Build]. Its Driver is the command that connects a client in
-	// any language, run in that directory; see [process.Open]. go test runs the test again when a source of the guest
-	// has changed, and every time for a driver.
+	// Spec specifies what to simulate. To test your own client, set one of these fields:
+	//
+	//   - Client is a main package that connects a Go client to the simulator, given as an import path or a path
+	//     relative to the test's directory; see [wasm.Build]. The test result is cached until its sources change.
+	//   - Driver is a command that connects a client written in any language. It runs in the test's directory; see
+	//     [process.Open]. The test result is never cached.
 	sim.Spec
-	// Adapter is the client under test if the Spec names none. For a changed core, see package sim/adapter/core.
+	// Adapter provides the client under test if Spec does not name one. To test a modified core, see package
+	// sim/adapter/core.
 	Adapter *adapter.Adapter
 	// First is the first seed.
 	First uint64
-	// Seeds is the number of seeds. The default takes seconds: 2,000, or 200 for a slow client such as a guest.
-	// Under go test -short, [Run] uses a tenth of the default.
+	// Seeds is the number of seeds to run. The default is 2,000, or 200 for a slow client such as a WebAssembly guest,
+	// and finishes in seconds. Under go test -short, [Run] uses a tenth of the default.
 	Seeds uint64
 
-	began     time.Time // before the client was compiled
-	hasProbes bool      // the client is this module's core, for which the floors of the coverage probes were measured
+	began     time.Time // a time before the client was compiled
+	hasProbes bool      // coverage probes are enforced; true only for this module's core
 }
 
 const (
@@ -62,13 +67,13 @@ const (
 	seedsSlow     = 200
 	failuresMax   = 5
 	shrinkTimeout = 10 * time.Second // applies to each failure separately
-	reserveMax    = time.Minute      // the most time that is set aside for reporting before the test's deadline
+	reserveMax    = time.Minute      // maximum time reserved for reporting before the test's deadline
 )
 
-// resolve returns o with an Adapter, and with the default number of seeds if it has none.
+// resolve validates o and fills in its Adapter and the default number of seeds.
 func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error) {
 	o.began = time.Now()
-	if o.Known, err = spec.ParseKnown(string(o.Known)); err != nil { // A malformed share would be ignored or misread.
+	if o.Known, err = spec.ParseKnown(string(o.Known)); err != nil { // Known's methods assume valid entries.
 		return o, fmt.Errorf("simtest: Known: %w", err)
 	}
 	if o.Spec, err = o.Canonical(); err != nil {
@@ -98,20 +103,20 @@ func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error)
 	}
 	o.Seeds = cmp.Or(o.Seeds, seeds)
 	if o.Seeds > math.MaxUint64-o.First {
-		return o, fmt.Errorf("simtest: %d seeds from %d on do not fit below 2^64", o.Seeds, o.First)
+		return o, fmt.Errorf("simtest: %d seeds starting at %d overflow uint64", o.Seeds, o.First)
 	}
 	return o, nil
 }
 
-// Run runs the seeds in a subtest named "sweep", and reports each of the [Failures] as a failing subtest of that, named
-// "seed=N". If go test -run selects such a subtest, only that seed runs, regardless of First and Seeds.
+// Run runs the seeds in a subtest named "sweep" and reports each failure (see [Failures]) in a nested subtest named
+// "seed=N". If go test -run selects one of these subtests, only that seed runs, regardless of First and Seeds.
 //
 // Run stops shortly before the test's deadline, reports what it found, and fails the test if any seeds are left. It
 // also announces each finding on stderr immediately, because the test's log is lost if the process is killed.
 //
-// A client that crashes or hangs is a failure like any other. To that end, unless the client is a guest or a driver,
-// the test binary is started again as a worker process, in which the test runs up to this call. The test must
-// have the same name there, so do not name a subtest after the time or a random number.
+// A client crash or hang is reported like any other failure. To make this possible for in-process clients, Run
+// re-executes the test binary as a worker process, which runs the test up to this call. The test must have the same
+// name in the worker, so do not put timestamps or random numbers in subtest names. Guests and drivers need no worker.
 func Run(t *testing.T, o Options) {
 	t.Helper()
 	t.Run("sweep", func(t *testing.T) {
@@ -128,10 +133,10 @@ func Run(t *testing.T, o Options) {
 	})
 }
 
-// deadlines returns the contexts that limit sweeping and shrinking. Sweeping leaves a reserve before the test's
-// deadline. Shrinking may use half of the reserve, and the rest is for the runs in progress.
+// deadlines returns the contexts that limit sweeping and shrinking. The sweep stops early to reserve some time before
+// the test's deadline. Shrinking may use half of that time, and the other half lets runs in progress finish.
 //
-// The reserve depends on the whole timeout and not on the time left, so that consecutive sweeps cannot use it up.
+// The reserve is based on the total timeout rather than the time remaining, so consecutive sweeps cannot use it up.
 func deadlines(t *testing.T) (sweepCtx, shrinkCtx context.Context) {
 	deadline, ok := t.Deadline()
 	if !ok {
@@ -147,7 +152,7 @@ func deadlines(t *testing.T) (sweepCtx, shrinkCtx context.Context) {
 	return sweepCtx, shrinkCtx
 }
 
-// A failure is a failing run and the way to repeat it.
+// A failure holds a failing run's result and the information needed to repeat it.
 type failure struct {
 	rerun  rerun
 	result sim.Result
@@ -171,7 +176,7 @@ func (o Options) findFailures(ctx context.Context, t *testing.T) []failure {
 		t.Log("no seed injected these faults:", names)
 	}
 	if o.Known != "" {
-		t.Log("the violations, with their shares of the seeds:\n" + report.KnownText(total))
+		t.Log("violations and the percentage of seeds affected:\n" + report.KnownText(total))
 	}
 	return failures
 }
@@ -192,7 +197,7 @@ func (o Options) runSelected(t *testing.T, r rerun) []failure {
 	return nil
 }
 
-// reportFailures fails a subtest of t for each failure. Once ctx is done, it runs no more simulations to explain them.
+// reportFailures reports each failure in its own subtest. Once ctx is done, it skips shrinking and replaying.
 func (o Options) reportFailures(ctx context.Context, t *testing.T, failures []failure) {
 	for _, f := range failures {
 		command := f.rerun.command(t.Name())
@@ -203,14 +208,15 @@ func (o Options) reportFailures(ctx context.Context, t *testing.T, failures []fa
 	}
 }
 
-// Failures runs the seeds and returns one failing run for each finding, in the order of [sweep.Ranked]. It stops at
-// about five. A known violation that is too frequent for its share follows, as the first run that shows it. Use
-// Failures in a test that expects a client to fail.
+// Failures runs the seeds and returns one failing run per finding, ordered by [sweep.Ranked]. It stops after about five
+// findings. It then appends the first run of each known violation that occurred too often for its declared percentage.
+// Use Failures in tests that expect a client to fail.
 //
-// It returns an error if the options are invalid, the client cannot be built or started, or the sweep has
-// [sweep.Chunk.Shortfalls], such as a selected check that no seed evaluated.
+// Failures returns an error if the options are invalid, the client cannot be built or started, or the sweep tested too
+// little (see [sweep.Chunk.Shortfalls]), for example because no seed evaluated a selected check.
 //
-// Unlike [Run], it survives a crash or hang only if the client is a guest or a driver, or comes from [sweep.Isolate].
+// Unlike [Run], Failures survives a crash or hang only if the client is a guest, a driver or wrapped by
+// [sweep.Isolate].
 func Failures(o Options) ([]sim.Result, error) {
 	o, err := o.resolve(context.Background(), false)
 	if err != nil {
@@ -225,9 +231,10 @@ func Failures(o Options) ([]sim.Result, error) {
 	return results, err
 }
 
-// sweep is Failures for resolved options. It also returns the sum of the runs, and an error if ctx cut the sweep short.
+// sweep implements Failures for resolved options and also returns the sweep's totals. It returns an error if ctx cut
+// the sweep short.
 func (o Options) sweep(ctx context.Context, progress func(*sweep.Chunk)) (*sweep.Chunk, []failure, error) {
-	// With one worker, a sweep that stops early has the same findings every time.
+	// Use a single worker so that the findings are deterministic even if the sweep stops early.
 	total, err := sweep.Run(ctx, sweep.Options{
 		Spec: o.Spec, Seeds: sweep.Range{From: o.First, To: o.First + o.Seeds},
 		Adapter: o.Adapter, Workers: 1, FindingsMax: failuresMax, Progress: progress,
@@ -246,7 +253,7 @@ func (o Options) sweep(ctx context.Context, progress func(*sweep.Chunk)) (*sweep
 		if !total.TooFrequent(id) {
 			continue
 		}
-		// Without the entries that accept the violation, its run fails and can be explained like any other.
+		// Rerun the seed without accepting the violation, so that it fails and is reported like any other failure.
 		r := rerun{seed: total.Violations[id].FirstSeed, knownID: id}
 		res, err := s.Run(r.seed, sim.Config{Spec: r.spec(total.Spec)})
 		if err != nil {
@@ -256,13 +263,13 @@ func (o Options) sweep(ctx context.Context, progress func(*sweep.Chunk)) (*sweep
 	}
 
 	if ctx.Err() != nil && total.Seeds < o.Seeds {
-		return total, failures, fmt.Errorf("simtest: stopped after %d of %d seeds because the test's deadline is near; "+
-			"raise go test -timeout, or lower Seeds", total.Seeds, o.Seeds)
+		return total, failures, fmt.Errorf("simtest: stopped after %d of %d seeds because the test's deadline is "+
+			"near; raise go test -timeout, or lower Seeds", total.Seeds, o.Seeds)
 	}
 	return total, failures, o.checkShortfalls(*total)
 }
 
-// checkShortfalls returns an error for each thing that the sweep should have tested but did not.
+// checkShortfalls returns an error listing everything the sweep should have tested but did not.
 func (o Options) checkShortfalls(total sweep.Chunk) (err error) {
 	if !o.hasProbes {
 		total.Probes = nil
@@ -273,10 +280,10 @@ func (o Options) checkShortfalls(total sweep.Chunk) (err error) {
 	return err
 }
 
-// explain shrinks a failing run, writes its page, and fails t with the counterexample.
+// explain shrinks a failing run, writes its HTML report and fails t with the counterexample.
 func explain(ctx context.Context, t *testing.T, a *adapter.Adapter, res sim.Result, command string) {
 	t.Helper()
-	if !sweep.Reproducible(&res) { // The run of its seed alone would pass, and so explain nothing.
+	if !sweep.Reproducible(&res) { // The seed passes when run alone, so replaying it would not help.
 		t.Errorf("%s    of seed %d", report.Describe(&res), res.Seed)
 		return
 	}
@@ -319,7 +326,7 @@ func explain(ctx context.Context, t *testing.T, a *adapter.Adapter, res sim.Resu
 	shortest := page.Timelines[0]
 	title := shortest.Run.Title
 	if p, ok := property.Find(res.Property); ok && property.NeedsRepeat(p.ID) {
-		title = p.Title // The page has one more run of a client that is not deterministic, which may end in any way.
+		title = p.Title // The page shows a fresh run, which can end differently for a nondeterministic client.
 	}
 	t.Errorf("%s\n%s%s\n%s\npage: %s", title, description, shortest.Text(), command, name)
 }

@@ -38,7 +38,7 @@ func TestInvalidOptions(t *testing.T) {
 	for want, o := range map[string]Options{
 		"an Adapter is set along with": {Spec: sim.Spec{Client: "."}, Adapter: core.Default},
 		"cannot compile ./missing":     {Spec: sim.Spec{Client: "./missing"}},
-		"is not the ID of a violation": {Spec: sim.Spec{Known: "values=0.01%"}},
+		"is not a violation ID":        {Spec: sim.Spec{Known: "values=0.01%"}},
 		"no-such-scenario":             {Spec: sim.Spec{Scenario: "no-such-scenario"}},
 	} {
 		_, err := Failures(o)
@@ -161,8 +161,8 @@ func TestFailure(t *testing.T) {
 	dir := t.TempDir()
 	out, _ := runChild(t, "1", "-test.run=^TestWrongCore$", "-test.artifacts", "-test.outputdir="+dir)
 	require.Regexp(t, `--- FAIL: TestWrongCore/sweep/seed=\d+ `, out)
-	require.Contains(t, out, "The client did not treat “timed out” or “not found” as a result.")
-	require.Regexp(t, `\n +\d+ +[0-9.]+  the acquire of caller \d of client \d ends: granted`, out)
+	require.Contains(t, out, "The client ignored, rejected or misreported a “timed out” or “not found” reply.")
+	require.Regexp(t, `\n +\d+ +[0-9.]+  the acquire by caller \d of client \d ends: granted`, out)
 	require.Regexp(t, `go test ticketing/sim/simtest -artifacts -run '\^TestWrongCore\$/\^sweep\$/\^seed=\d+\$'`, out)
 
 	page := regexp.MustCompile(`page: (.*)`).FindStringSubmatch(out)

@@ -9,20 +9,20 @@ import (
 	"ticketing/model/rule"
 )
 
-// Checks is a set of checks. The zero value selects all. No selection changes the trace of a seed, and every run
-// detects a broken server assumption, and a client that panics, hangs or finds a fault in itself.
+// Checks is a set of checks. The zero value selects all of them. The selection never affects a seed's trace. Broken
+// server assumptions are always detected, as are client panics, hangs and self-reported errors.
 //
-// The text form is a comma-separated list of "linearizability", "contract", "policy", "invariants" for those two
-// together, and IDs of single invariants. The policy binds only this module's core, and is not checked for any other
-// client. Checks(set) selects the invariants of an [rule.Set].
+// The text form is a comma-separated list. Each item is "linearizability", "contract", "policy", "invariants" (both
+// contract and policy), or the ID of a single invariant. The policy is checked only for this module's core. To select
+// the invariants in a [rule.Set], convert it with Checks(set).
 type Checks uint64
 
-// The kinds of checks. Combine them with |.
+// Groups of checks, which can be combined with |.
 const (
 	CheckContract               = Checks(rule.OfContract)
 	CheckPolicy                 = Checks(rule.OfPolicy)
 	CheckInvariants             = CheckContract | CheckPolicy
-	CheckLinearizability Checks = CheckInvariants + 1 // the bit after those of the invariants
+	CheckLinearizability Checks = CheckInvariants + 1 // the next bit above the invariant bits
 
 	allChecks = CheckLinearizability | CheckInvariants
 )
@@ -32,7 +32,7 @@ type namedChecks struct {
 	checks Checks
 }
 
-// checkNames lists the names of the text form, each group before its members.
+// checkNames lists the names accepted in the text form. Each group precedes its members.
 var checkNames = func() []namedChecks {
 	names := []namedChecks{
 		{"linearizability", CheckLinearizability}, {"invariants", CheckInvariants},
@@ -47,7 +47,7 @@ var checkNames = func() []namedChecks {
 // Has reports whether c selects all the given checks.
 func (c Checks) Has(checks Checks) bool { return c.Intersect(checks) == checks }
 
-// Intersect returns the checks in set that c selects. For set and for the result, zero means none.
+// Intersect returns the checks in set that c selects. In both set and the result, zero means none rather than all.
 func (c Checks) Intersect(set Checks) Checks { return cmp.Or(c, allChecks) & set }
 
 // Invariants returns the invariants that c selects.
@@ -55,7 +55,7 @@ func (c Checks) Invariants() rule.Set {
 	return rule.Set(cmp.Or(c, allChecks) & CheckInvariants)
 }
 
-// Named yields the items of the text form of c: the name of each, and the checks that it selects.
+// Named yields each name in c's text form, along with the checks that name selects.
 func (c Checks) Named(yield func(name string, checks Checks) bool) {
 	left := cmp.Or(c, allChecks)
 	for _, n := range checkNames {
@@ -69,8 +69,8 @@ func (c Checks) Named(yield func(name string, checks Checks) bool) {
 	}
 }
 
-// Outside returns the items in the text form of c that select none of the checks in set. A group such as "contract" is
-// thus returned only if set lacks all its members. Here, a set of zero is empty.
+// Outside returns the names in c's text form that select none of the checks in set. A group such as "contract" is
+// returned only if none of its members is in set. A zero set is treated as empty.
 func (c Checks) Outside(set Checks) (names []string) {
 	for name, checks := range c.Named {
 		if checks&set == 0 {
@@ -92,7 +92,8 @@ func (c Checks) String() string {
 // MarshalText returns the text form of c.
 func (c Checks) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
 
-// UnmarshalText parses the text form, and returns an error for an unknown name. A list of all checks gives zero.
+// UnmarshalText parses the text form, returning an error for an unknown name. A list that covers all checks is
+// normalized to zero.
 func (c *Checks) UnmarshalText(text []byte) error {
 	var checks Checks
 	for name := range strings.SplitSeq(string(text), ",") {

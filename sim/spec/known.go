@@ -13,26 +13,26 @@ import (
 	"ticketing/sim/property"
 )
 
-// Known is a list of accepted violations. The result of a run lists them, but the run goes on with all its checks and
-// takes its verdict from the other failures.
+// Known is a list of accepted violations. They still appear in a run's result, but they do not stop the run, disable
+// any checks or affect the verdict.
 //
-// An entry is a [trace.Failure.ID], and accepts only that ID: "quiescence" does not accept "quiescence:busy-loop". The
-// ID of an invariant's violation always has three parts, so its leading parts can serve as a wildcard: "cancel" accepts
-// every failure that is named after that rule.
+// Each entry is a [trace.Failure.ID] and normally must match exactly: "quiescence" does not accept
+// "quiescence:busy-loop". Invariant violations are the exception. Their IDs always have three parts, so the leading
+// parts can act as a wildcard: "cancel" accepts every failure reported under that rule.
 //
-// An entry may end with the share of the seeds in which each such ID occurs, as in "cancel=2.5%"; only a whole sweep
-// can check that. The entries are sorted and separated by commas. The zero value accepts nothing.
+// An entry may end with the percentage of seeds in which each matching ID is expected, as in "cancel=2.5%". Percentages
+// are checked only over a whole sweep. Entries are sorted and comma-separated. The zero value accepts nothing.
 type Known string
 
 var knownEntry = regexp.MustCompile(`^[a-z0-9-]+(:[a-z0-9.-]+){0,2}(=(100(\.0)?|\d\d?(\.\d)?)%)?$`)
 
-// KnownOf returns the list of the given entries, which must be valid.
+// KnownOf returns a list containing the given entries, which must be valid.
 func KnownOf(entries ...string) Known {
 	return Known(strings.Join(slices.Compact(slices.Sorted(slices.Values(entries))), ","))
 }
 
-// ParseKnown parses entries that are separated by commas or white space. A "#" starts a comment. It returns an error
-// for an entry that is malformed or names a property that cannot be accepted.
+// ParseKnown parses entries separated by commas or white space. A "#" starts a comment. ParseKnown returns an error if
+// an entry is malformed or names a property whose violations cannot be accepted.
 func ParseKnown(text string) (Known, error) {
 	var entries []string
 	for line := range strings.Lines(text) {
@@ -44,7 +44,7 @@ func ParseKnown(text string) (Known, error) {
 		id, _, _ = strings.Cut(id, trace.IDSeparator)
 		switch _, exists := property.Find(id); {
 		case !exists || !knownEntry.MatchString(entry):
-			return "", fmt.Errorf("%.80q is not the ID of a violation, with an optional share such as =2.5%%", entry)
+			return "", fmt.Errorf("%.80q is not a violation ID with an optional percentage such as =2.5%%", entry)
 		case property.NeedsRepeat(id) || id == property.SelfTest || rule.KindOf(id) == rule.Assumption:
 			return "", fmt.Errorf("%s cannot be accepted: such a run proves nothing about the client", id)
 		}
@@ -66,8 +66,8 @@ func (k Known) Accepts(id string) bool {
 	})
 }
 
-// Share returns the share of the seeds in which the violation with the given ID is known to occur, and reports whether
-// an entry states one. If several do, the most specific entry wins, and then the highest share.
+// Percentage returns the percentage of seeds expected to hit the violation with the given ID, and whether any entry
+// specifies one. If several entries do, the most specific one wins, with ties going to the highest percentage.
 func (k Known) Share(id string) (share Share, stated bool) {
 	longest := 0
 	for _, entry := range k.Entries() {
@@ -84,7 +84,7 @@ func (k Known) Share(id string) (share Share, stated bool) {
 	return share, longest > 0
 }
 
-// A Share is a part of the seeds, in tenths of a percent.
+// A Percentage is a fraction of a sweep's seeds, in tenths of a percent.
 type Share int
 
 // String returns a percentage such as "2.5%".
@@ -93,7 +93,7 @@ func (s Share) String() string { return fmt.Sprintf("%d.%d%%", s/10, s%10) }
 // Union returns the entries that are in k or in other.
 func (k Known) Union(other Known) Known { return KnownOf(append(k.Entries(), other.Entries()...)...) }
 
-// Split divides k into the entries that accept one of the given IDs, and the rest.
+// Split partitions k into the entries that accept at least one of the given IDs and the entries that do not.
 func (k Known) Split(ids []string) (used, unused Known) {
 	isUsed := func(entry string) bool { return slices.ContainsFunc(ids, Known(entry).Accepts) }
 	isUnused := func(entry string) bool { return !isUsed(entry) }

@@ -12,25 +12,25 @@ import (
 // A Rate is a probability in ten-thousandths, or RateDrawn.
 type Rate int
 
-// Two rates.
+// Special rates.
 const (
 	RateOne   Rate = 10_000
-	RateDrawn Rate = -1 // not zero, but left to the seed
+	RateDrawn Rate = -1 // a nonzero rate chosen by the seed
 )
 
-// othersOff is the item that turns off every fault that a list does not name.
+// othersOff is the list item that disables all unlisted faults.
 const othersOff = "others=0"
 
-// Rates is the parsed form of [Spec.Faults]. Its maps have only what the list names.
+// Rates is the parsed form of [Spec.Faults]. Its maps contain only the groups and faults that are listed explicitly.
 type Rates struct {
 	ByGroup   map[fault.Group]Rate
 	ByFault   map[fault.Fault]Rate
 	OthersOff bool
 }
 
-// ParseRates parses a list such as "drop=0.2,leader-change,net.split,others=0". A unique prefix can stand for the name
-// of a group. It returns an error for an unknown or repeated name, for a rate outside 0 to 1, and for a variant of a
-// family that is turned off.
+// ParseRates parses a list such as "drop=0.2,leader-change,net.split,others=0". Group names may be abbreviated to a
+// unique prefix. ParseRates returns an error if a name is unknown or repeated, a rate is outside [0, 1], or a variant
+// is enabled while its fault family is disabled.
 func ParseRates(list string) (rates Rates, err error) {
 	if list == "" {
 		return rates, nil
@@ -69,12 +69,12 @@ func (rs *Rates) add(item string) error {
 		}
 	}
 	if len(groups) != 1 {
-		return fmt.Errorf("%.40q is neither one fault nor others=0; see 'ticketsim list faults'", item)
+		return fmt.Errorf("%.40q is an unknown or ambiguous fault; see 'ticketsim list faults'", item)
 	}
 	return addRate(rs.ByGroup, groups[0], item)
 }
 
-// addRate adds the rate that item gives to a fault or a group.
+// addRate parses the rate in item and stores it under k, which is a fault or a group.
 func addRate[K comparable](rates map[K]Rate, k K, item string) (err error) {
 	if _, ok := rates[k]; ok {
 		return fmt.Errorf("%v is given twice", k)
@@ -86,7 +86,7 @@ func addRate[K comparable](rates map[K]Rate, k K, item string) (err error) {
 	return err
 }
 
-// checkNodes returns an error if the list asks for a fault that cannot strike with so few nodes.
+// checkNodes returns an error if rs enables a fault that requires more nodes than the cluster has.
 func (rs Rates) checkNodes(nodes int) error {
 	for f := range fault.All {
 		row := f.Row()
@@ -113,7 +113,7 @@ func parseRate(number string) (Rate, error) {
 	return Rate(n), err
 }
 
-// String returns the one canonical list that [ParseRates] maps to rs.
+// String returns rs as a canonical list in the format accepted by [ParseRates].
 func (rs Rates) String() string {
 	var items []string
 	for g := range fault.Groups {
@@ -132,7 +132,7 @@ func (rs Rates) String() string {
 	return strings.Join(items, ",")
 }
 
-// suffix returns what follows the name in an item of the list, such as "=0.2".
+// suffix formats r as the suffix of a list item, such as "=0.2".
 func (r Rate) suffix() string {
 	if r == RateDrawn {
 		return ""

@@ -1,4 +1,4 @@
-// Package spec defines [Spec], which says what to simulate. Package sim exports it as sim.Spec.
+// Package spec defines [Spec], which specifies what to simulate. Package sim re-exports it as sim.Spec.
 package spec
 
 import (
@@ -20,63 +20,66 @@ const (
 	Mix = "mix"
 	// Core is the name of the default client: this module's core, without its I/O loop.
 	Core = "core"
-	// NoFaults is the [Spec.FaultBudget] that stands for a budget of zero.
+	// NoFaults is the [Spec.FaultBudget] value that sets the budget to zero.
 	NoFaults = -1
 )
 
-// A Spec says what to run. Together with a seed and a build, it determines the result. The zero value is what a sweep
-// runs by default. Configurations, results, replay files and checkpoints embed it, and only the results of equal Specs
-// are added up.
+// A Spec specifies what to simulate. A Spec, a seed and a build together determine the result. The zero value selects
+// the same defaults as a sweep.
+//
+// Configurations, results, replay files and checkpoints all embed a Spec. Results are aggregated only if their Specs
+// are equal.
 type Spec struct {
-	// Scenario is one of sim.Scenarios, or a scope of package explore. The default is [Mix].
+	// Scenario names one of sim.Scenarios or a model-checking scope (see package explore). The default is [Mix].
 	Scenario string `json:"scenario"`
-	// Client names the client unless that is [Core] or a driver: "full", or a main package such as "./my/client".
+	// Client is "full" or a main package such as "./my/client". It is empty for [Core] and for drivers.
 	Client string `json:"client,omitempty"`
-	// Driver is the command of a client that runs as a child process. A Spec may come from anybody's file, so run only
-	// a command, and compile only a Client, that the user has given too.
+	// Driver is the command that runs a client as a child process. A Spec may come from an untrusted file, so do not
+	// run its Driver or compile its Client unless the user specified the same value.
 	Driver string `json:"driver,omitempty"`
-	// Checks selects the checks. The default is all.
+	// Checks selects the checks to run. By default, all of them run.
 	Checks Checks `json:"checks,omitzero"`
 
-	// Nodes (1 to 5), Clients (1 to 4) and Keys (1 to 1,000) fix the size of the cluster. The seed draws those that
-	// are zero. A run that ends with a recovery phase uses one more key for each client.
+	// Nodes (1 to 5), Clients (1 to 4) and Keys (1 to 1,000) set the size of the cluster. If a field is zero, the seed
+	// chooses its value. Runs that end with a recovery phase use one extra key per client.
 	Nodes   int `json:"nodes,omitempty"`
 	Clients int `json:"clients,omitempty"`
 	Keys    int `json:"keys,omitempty"`
-	// Callers (1 to 1,000) fixes the concurrent callers per client, and Ops (1 to 1,000,000) the length of the run: the
-	// callers start no further acquire after this many acquires and releases. The calls of a recovery phase come on
-	// top. The seed draws those that are zero.
+	// Callers (1 to 1,000) is the number of concurrent callers per client. Ops (1 to 1,000,000) sets the length of the
+	// run: callers stop acquiring locks after this many acquires and releases, not counting the recovery phase. If a
+	// field is zero, the seed chooses its value.
 	Callers int `json:"callers,omitempty"`
 	Ops     int `json:"ops,omitempty"`
 
-	// Faults is a comma-separated list of the names of faults and of their groups, as in package model/fault. A unique
-	// prefix can stand for a group. The seed draws whatever the list omits.
+	// Faults is a comma-separated list of faults and fault groups, as named in package model/fault. Group names may be
+	// abbreviated to a unique prefix. The seed chooses the rates of unlisted faults.
 	//
-	//	drop=0.2   on in every run, at this rate from 0 to 1
-	//	drop       on in every run, at a rate that the seed draws
-	//	drop=0     never injected, although one fault can still result from another
-	//	others=0   nothing is injected but the list and what that must come after; nor is there a self-test
+	//	drop=0.2   enable in every run at this rate, from 0 to 1
+	//	drop       enable in every run at a rate chosen by the seed
+	//	drop=0     never inject, although another fault can still have the same effect
+	//	others=0   inject only the listed faults and their prerequisites; also disables the checker self-test
 	Faults string `json:"faults,omitempty"`
 	// Known lists the violations that do not count as failures.
 	Known Known `json:"known,omitempty"`
 
-	// Calls and FaultBudget resize a scope of package explore, unless they are zero. Calls (1 to 4) is the number of
-	// concurrent callers per client. FaultBudget (1 to 8, or [NoFaults]) replaces each fault budget of the scope.
+	// Calls and FaultBudget, if nonzero, resize a model-checking scope (see package explore). Calls (1 to 4) is the
+	// number of concurrent callers per client. FaultBudget (1 to 8, or [NoFaults]) overrides all of the scope's fault
+	// budgets.
 	Calls       int `json:"calls,omitempty"`
 	FaultBudget int `json:"fault_budget,omitempty"`
 }
 
 // Upper bounds on the fields of a Spec.
 const (
-	keysMax        = 1000      // far more keys than the callers of most runs can use
-	callersMax     = 1000      // each has a slot in the event queue
-	opsMax         = 1_000_000 // the history and its check fit in the memory of a worker process
+	keysMax        = 1000      // far more keys than most runs can use
+	callersMax     = 1000      // each caller takes a slot in the event queue
+	opsMax         = 1_000_000 // small enough for a worker process to hold and check the history in memory
 	callsMax       = 4         // the size of a client's tables in a scope
 	faultBudgetMax = 8
 )
 
-// Canonical returns s in the one form that all Specs with its meaning have. It returns an error if no simulation can
-// satisfy s, but does not check that the scenario or the client exists.
+// Canonical normalizes s so that equivalent Specs compare equal. It returns an error if no simulation can satisfy s,
+// but does not check that the scenario or client exists.
 func (s Spec) Canonical() (Spec, error) {
 	rates, err := ParseRates(s.Faults)
 	if err == nil && s.Nodes > 0 {
@@ -86,11 +89,11 @@ func (s Spec) Canonical() (Spec, error) {
 	case err != nil:
 		return s, err
 	case s.Calls < 0 || s.Calls > callsMax:
-		return s, fmt.Errorf("a client in a scope makes 1 to %d concurrent calls, not %d", callsMax, s.Calls)
+		return s, fmt.Errorf("a client in a scope must make 1 to %d concurrent calls, not %d", callsMax, s.Calls)
 	case s.FaultBudget < NoFaults || s.FaultBudget > faultBudgetMax:
-		return s, fmt.Errorf("a fault has a budget of 0 to %d, not %d", faultBudgetMax, s.FaultBudget)
+		return s, fmt.Errorf("the fault budget must be 0 to %d, not %d", faultBudgetMax, s.FaultBudget)
 	case s.Client != "" && s.Driver != "":
-		return s, errors.New("both a client and a driver are named")
+		return s, errors.New("cannot specify both a client and a driver")
 	}
 
 	s.Faults = rates.String()
@@ -108,22 +111,22 @@ func (s Spec) Canonical() (Spec, error) {
 
 func checkSize(name string, n, limit int) error {
 	if n < 0 || n > limit {
-		return fmt.Errorf("a simulation has 1 to %d %s, not %d", limit, name, n)
+		return fmt.Errorf("a simulation must have 1 to %d %s, not %d", limit, name, n)
 	}
 	return nil
 }
 
-// A Setting is a field of a [Spec] as text. It is the flag "--Name Value" of ticketsim, and the line "Name Value" of a
-// replay file. Only "ticketsim explore" sets calls and fault-budget.
+// A Setting is a [Spec] field in text form. It appears as "--Name Value" on the ticketsim command line and as "Name
+// Value" in a replay file. Only "ticketsim explore" sets calls and fault-budget.
 type Setting struct{ Name, Value string }
 
-// A field is the name of a setting, with a pointer into a Spec.
+// A field pairs a setting's name with a pointer to its value in a Spec.
 type field struct {
 	name  string
 	value any
 }
 
-// budget is a FaultBudget, whose text for NoFaults is 0.
+// budget formats and parses [Spec.FaultBudget], representing NoFaults as "0".
 type budget int
 
 func (s *Spec) fields() []field {
@@ -134,7 +137,7 @@ func (s *Spec) fields() []field {
 	}
 }
 
-// Settings returns the fields of s that are not zero.
+// Settings returns the nonzero fields of s.
 func (s Spec) Settings() (settings []Setting) {
 	for _, f := range s.fields() {
 		if v := reflect.ValueOf(f.value).Elem(); !v.IsZero() {
@@ -144,8 +147,8 @@ func (s Spec) Settings() (settings []Setting) {
 	return settings
 }
 
-// Set is the inverse of [Spec.Settings], and leaves s canonical. It returns an error for an unknown name, and for a
-// value that is invalid by itself or together with the other fields.
+// Set applies one setting, as returned by [Spec.Settings], and canonicalizes s. It returns an error if the name is
+// unknown, or if the value is invalid or conflicts with other fields.
 func (s *Spec) Set(name, value string) (err error) {
 	i := slices.IndexFunc(s.fields(), func(f field) bool { return f.name == name })
 	switch {
@@ -190,13 +193,13 @@ func (b *budget) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// OnlyClient returns the Spec that names the client of s, and nothing else.
+// OnlyClient returns a copy of s with only Client and Driver set.
 func (s Spec) OnlyClient() Spec { return Spec{Client: s.Client, Driver: s.Driver} }
 
-// ClientName names the client of s for people: by its name, or by the command of its driver.
+// ClientName returns a display name for the client: its name or its driver command.
 func (s Spec) ClientName() string { return cmp.Or(s.Client, s.Driver, Core) }
 
-// Label names s in reports, as in "swarm" or "mix, client full". It leaves out Known.
+// Label returns a short description of s for reports, such as "swarm" or "mix, client full". It omits Known.
 func (s Spec) Label() string {
 	label := cmp.Or(s.Scenario, Mix)
 	s.Scenario = ""

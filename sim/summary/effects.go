@@ -7,16 +7,16 @@ import (
 	"ticketing/model/trace"
 )
 
-// Effects counts what has happened in runs, as their traces show it, whichever fault was the cause. A request is an
-// acquire or a release here. Handshakes and leader checks do not count.
+// Effects counts the disruptions observed in traces, regardless of which fault caused them. Only acquires and releases
+// count as requests here; handshakes and leader checks are ignored.
 type Effects struct {
-	// Reordered counts the replies that a client read while an earlier request on the same connection was unanswered.
-	// Some come without any fault, because an acquire that waits in a queue is overtaken.
+	// Reordered counts replies read while an earlier request on the same connection was still unanswered. This also
+	// happens without faults, when a later request overtakes a queued acquire.
 	Reordered uint64 `json:"reordered_replies"`
-	// Lost counts the requests that a client sent and no node read, and the results that the leader decided and no
-	// client read. A run that is cut short adds nothing, because its messages may still be on their way.
+	// Lost counts requests that were sent but never read by a node, plus results the leader decided but no client read.
+	// Runs that are cut short are excluded, because their messages may still be in flight.
 	Lost uint64 `json:"lost_messages"`
-	// LeaderChanges counts the elections that another node than the latest leader has won.
+	// LeaderChanges counts elections won by a node other than the previous leader.
 	LeaderChanges uint64 `json:"leader_changes"`
 	// ExpiredLeases counts the grants that ended without a release.
 	ExpiredLeases uint64 `json:"expired_leases"`
@@ -29,25 +29,25 @@ func (e *Effects) add(other Effects) {
 	e.ExpiredLeases += other.ExpiredLeases
 }
 
-// An EffectCounter derives the [Effects] of one run from its events. Call Start before the first.
+// An EffectCounter derives a run's [Effects] from its events. Call Start before observing any events.
 type EffectCounter struct {
 	Effects
 
-	leader     int16                       // the latest leader, or trace.None before the first
-	unanswered [trace.MaxClients][]request // on open connections, oldest first
-	unread     int                         // requests that were written, and that no node has read
-	results    []result                    // decided, and not read by a client
+	leader     int16                       // most recent leader, or trace.None if there has been none
+	unanswered [trace.MaxClients][]request // pending requests on open connections, oldest first
+	unread     int                         // number of requests written but not yet read by a node
+	results    []result                    // results decided by the leader but not yet read by a client
 }
 
-// A request is a frame that waits for its reply.
+// A request is a frame awaiting a reply.
 type request struct {
 	conn    trace.ConnID
 	offset  uint64
-	id      uint64 // on wire 0.4
+	id      uint64 // request ID (wire 0.4 only)
 	subject subject
 }
 
-// A subject is what a request and its reply have in common.
+// A subject holds the fields that match a reply to its request.
 type subject struct {
 	acquire bool
 	key     int16
@@ -59,7 +59,7 @@ type result struct {
 	subject subject
 }
 
-// subjectOf returns the subject of an event that is about a frame of type op.
+// subjectOf extracts the subject from e, which describes a frame of type op.
 func subjectOf(op wire.Op, e *trace.Event) subject {
 	switch op {
 	case wire.OpAcquire, wire.OpGranted, wire.OpTimedOut, wire.OpBusy:
@@ -80,7 +80,7 @@ func (c *EffectCounter) Start(*trace.Header) {
 	}
 }
 
-// Observe counts the next event.
+// Observe updates the counts with the run's next event.
 func (c *EffectCounter) Observe(e *trace.Event) {
 	switch e.Kind {
 	case trace.FrameWritten, trace.FrameUnsent, trace.RequestRead:
@@ -116,7 +116,7 @@ func (c *EffectCounter) Observe(e *trace.Event) {
 		}
 		c.leader = e.Node
 	case trace.RunEnded:
-		// A node can read more requests than were written, if a broken client pieces one together from fragments.
+		// c.unread can be negative if the fragments written by a broken client happen to form a complete request.
 		c.Lost = uint64(max(0, c.unread) + len(c.results))
 	}
 }
@@ -137,14 +137,14 @@ func (c *EffectCounter) observeRequest(e *trace.Event) {
 
 func (c *EffectCounter) observeReply(e *trace.Event) {
 	read := result{op: e.Frame, subject: subjectOf(e.Frame, e)}
-	for i := len(c.results) - 1; i >= 0; i-- { // from the end, because the lost results gather at the start
+	for i := len(c.results) - 1; i >= 0; i-- { // Search backward, because lost results pile up at the front.
 		if c.results[i] == read {
 			c.results = slices.Delete(c.results, i, i+1)
 			break
 		}
 	}
 
-	// On wire 0.3, a frame such as a redirect has no key, and so matches no request.
+	// On wire 0.3, frames such as redirects carry no key, so they never match a request.
 	overtakes := false
 	for i, r := range c.unanswered[e.Client] {
 		if r.conn != e.Conn {
@@ -167,7 +167,7 @@ func (c *EffectCounter) decided(op wire.Op, e *trace.Event) {
 	c.results = append(c.results, result{op: op, subject: subjectOf(op, e)})
 }
 
-// forget drops the requests of a client that can no longer be answered.
+// forget drops the client's pending requests that match gone, because they can no longer be answered.
 func (c *EffectCounter) forget(client int16, gone func(request) bool) {
 	c.unanswered[client] = slices.DeleteFunc(c.unanswered[client], gone)
 }

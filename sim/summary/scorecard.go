@@ -8,26 +8,26 @@ import (
 	"ticketing/model/rule"
 )
 
-// A Scorecard says what runs showed about each invariant of the contract. It is indexed like [rule.Contract].
+// A Scorecard tallies the results of a set of runs for each contract invariant. It is indexed like [rule.Contract].
 //
 // In JSON it is an array of objects, each with "rule", "status" and the fields of [Tally].
 type Scorecard [rule.NumContract]Tally
 
-// A Tally counts the runs and the evaluations of one invariant.
+// A Tally holds the run and evaluation counts for one invariant.
 type Tally struct {
 	Checked      uint64 `json:"checked,omitempty"`      // runs whose checks included the invariant
-	Unobservable uint64 `json:"unobservable,omitempty"` // those whose client cannot exercise it
-	Exercised    uint64 `json:"exercised"`              // those in which the client could have broken it
-	Broken       uint64 `json:"broken"`                 // those in which it did
+	Unobservable uint64 `json:"unobservable,omitempty"` // runs whose client is unable to exercise it
+	Exercised    uint64 `json:"exercised"`              // runs in which the client could have broken it
+	Broken       uint64 `json:"broken"`                 // runs in which the client broke it
 	FirstSeed    uint64 `json:"first_seed"`             // the lowest seed that broke it, if Broken is not 0
 
-	Evaluations uint64 `json:"evaluations"` // how often the client obeyed it
+	Evaluations uint64 `json:"evaluations"` // number of times the client obeyed the invariant
 }
 
-// A Status is the conclusion from a [Tally].
+// A Status summarizes a [Tally].
 type Status string
 
-// The statuses. Only Held is evidence that the client obeys the rule.
+// Possible statuses. Only Held is evidence that the client obeys the rule.
 const (
 	Held          Status = "held"
 	Broken        Status = "broken"
@@ -36,7 +36,7 @@ const (
 	NotChecked    Status = "not checked"
 )
 
-// Status returns the conclusion from t.
+// Status returns the status implied by t's counts.
 func (t Tally) Status() Status {
 	switch {
 	case t.Broken > 0:
@@ -100,7 +100,7 @@ type tallyJSON struct {
 	Tally
 }
 
-// MarshalJSON encodes s as described at [Scorecard].
+// MarshalJSON encodes s in the format documented on [Scorecard].
 func (s Scorecard) MarshalJSON() ([]byte, error) {
 	rows := make([]tallyJSON, len(s))
 	for i, t := range s {
@@ -109,7 +109,7 @@ func (s Scorecard) MarshalJSON() ([]byte, error) {
 	return json.Marshal(rows)
 }
 
-// UnmarshalJSON decodes the output of MarshalJSON. It ignores invariants that only other builds have.
+// UnmarshalJSON decodes the output of MarshalJSON, ignoring invariants unknown to this build.
 func (s *Scorecard) UnmarshalJSON(data []byte) error {
 	var rows []tallyJSON
 	err := json.Unmarshal(data, &rows)

@@ -1,5 +1,5 @@
-// Package summary counts what simulations have tested: operations, faults, histories, and the rules that they have
-// exercised. Summaries add up in any order.
+// Package summary collects statistics on what simulations tested: operations, faults, histories and exercised rules.
+// Summaries can be merged in any order.
 package summary
 
 import (
@@ -16,47 +16,48 @@ import (
 	"ticketing/sim/spec"
 )
 
-// A Summary says what one or more runs tested. The zero value is the summary of no runs.
+// A Summary holds statistics on what one or more runs tested. The zero value is an empty summary.
 //
-// Its counts are by name, and omit zeros.
+// Its Counts fields are keyed by name and omit zero counts.
 type Summary struct {
 	// Operations counts the operations in the histories by outcome.
 	Operations Counts `json:"operations"`
-	// Effects counts what came of the faults that this project is about.
+	// Effects counts reordered replies, lost messages, leader changes and expired leases.
 	Effects Effects `json:"effects"`
-	// Faults counts the injected faults by group, whatever came of them.
+	// Faults counts injected faults by group, whether or not they had any effect.
 	Faults Counts `json:"faults"`
 	// Histories counts histories by the verdict of the linearizability check.
 	Histories Counts `json:"histories"`
 
-	// Lengths counts the runs by their number of operations, rounded down to two digits.
+	// Lengths is a histogram of operations per run, rounded down to two significant digits.
 	Lengths map[int]uint64 `json:"lengths"`
-	// Longest is the most operations in a run.
+	// Longest is the number of operations in the longest run.
 	Longest int `json:"longest"`
 
-	// FaultyServer counts the runs in which the server broke an assumption on purpose, as a self-test of both checks.
-	// Caught counts those in which the invariants reported it, and Rejected those whose history Porcupine rejected.
+	// FaultyServer counts the runs in which the server deliberately broke an assumption to test the checkers. Caught is
+	// how many of these runs the invariants flagged, and Rejected is how many Porcupine rejected.
 	FaultyServer uint64 `json:"faulty_server"`
 	Caught       uint64 `json:"faulty_server_caught"`
 	Rejected     uint64 `json:"faulty_server_rejected"`
 
 	Scorecard Scorecard `json:"scorecard"`
-	// Exercised counts the runs in which the client could have failed each check that is not on the Scorecard:
-	// linearizability, and the policy's invariants.
+	// Exercised covers the checks that are not on the Scorecard: linearizability and the policy invariants. For each
+	// check, it counts the runs in which the client could have failed it.
 	Exercised Counts `json:"exercised"`
 }
 
 // Counts maps names to counts.
 type Counts map[string]uint64
 
-// The names in Summary.Histories that are no verdicts of package checker. The first two stand for its Pass.
+// Summary.Histories uses these names in addition to the checker's verdicts. A history that passes the checker is
+// counted as either Linearizable or Vacuous.
 const (
 	Linearizable = "linearizable"
-	Vacuous      = "vacuous"   // it has no grant that could have exposed a violation
-	SelfTest     = "self-test" // it is linearizable up to a fault of the server, whatever callers saw afterwards
+	Vacuous      = "vacuous"   // the history contains no grant that could have exposed a violation
+	SelfTest     = "self-test" // the history is linearizable up to a deliberate server fault
 )
 
-// The names of the counts of a [Summary], in the order of presentation. Callers must not modify them.
+// The names used in a [Summary]'s counts, in display order. Callers must not modify these slices.
 var (
 	OperationNames = namesOf(model.Granted, model.NotFound)
 	FaultNames     = append(namesOf(fault.Reordering, fault.Cancellations), fault.NoGroup.String())
@@ -66,10 +67,10 @@ var (
 	}
 )
 
-// linearizability is the name of that check in Summary.Exercised.
+// linearizability is the name of the linearizability check in Summary.Exercised.
 const linearizability = "linearizability"
 
-// namesOf returns the names of the values of an enumeration from first to last.
+// namesOf returns the names of the enum values from first to last, inclusive.
 func namesOf[E ~uint8](first, last E) (names []string) {
 	for e := first; e <= last; e++ {
 		names = append(names, fmt.Sprint(e))
@@ -77,21 +78,21 @@ func namesOf[E ~uint8](first, last E) (names []string) {
 	return names
 }
 
-// A Run is what [Of] summarizes.
+// A Run holds the data [Of] needs to summarize one simulation.
 type Run struct {
 	Seed       uint64
-	Invariants rule.Set // those that were checked
+	Invariants rule.Set // the invariants that were checked
 	Score      invariant.Score
 	History    *model.History
 	Effects    Effects
 	Probes     *probe.Counts
 
-	// Checked is the verdict on History, or nil if that was not checked. If the server has broken an assumption, it is
-	// the verdict on the part before that, and Damaged is the verdict on the whole.
+	// Checked is the checker's result for History, or nil if it was not checked. If the server broke an assumption,
+	// Checked covers only the history up to that point, and Damaged covers the whole history.
 	Checked, Damaged *checker.Result
 
-	SelfTest bool // the run counts in Summary.FaultyServer
-	Caught   bool // the invariants have found that the server broke an assumption
+	SelfTest bool // the run counts toward Summary.FaultyServer
+	Caught   bool // the invariants detected that the server broke an assumption
 }
 
 // Of returns the summary of one run.
@@ -111,7 +112,7 @@ func Of(r *Run) Summary {
 		s.Operations.add(o.String(), outcomes[o])
 	}
 	for f := range fault.All {
-		if !f.IsFamily() && f.Row().Breaks == "" { // The self-test has counts of its own.
+		if !f.IsFamily() && f.Row().Breaks == "" { // Deliberate server faults are counted separately below.
 			s.Faults.add(f.Row().Group.String(), r.Probes.Hits(f.Probe()))
 		}
 	}
@@ -137,12 +138,12 @@ func Of(r *Run) Summary {
 	return s
 }
 
-// historyName returns the name under which Summary.Histories counts the history of r, which must have been checked.
+// historyName returns the Summary.Histories category for r's history. r.Checked must not be nil.
 func (r *Run) historyName() string {
 	checked := r.Checked
 	if r.Damaged != nil && checked.Verdict == checker.Pass {
-		// Any verdict on a damaged history is to be expected, even Invalid: a server may grant one token twice. Only
-		// the failure to reach a verdict is news.
+		// After a server fault any verdict is possible, even Invalid, since the server may grant the same token twice.
+		// Only a failure to reach a verdict is worth reporting.
 		checked = r.Damaged
 		if checked.Verdict != checker.Unknown && checked.Verdict != checker.InternalError {
 			return SelfTest
@@ -209,7 +210,7 @@ func (s *Summary) Evaluated() (checks spec.Checks) {
 	return checks
 }
 
-// AddCounts adds the counts of src to those of dst, which may be nil, and returns the sum.
+// AddCounts adds the counts in src to dst and returns dst, allocating it if it is nil.
 func AddCounts[K comparable](dst, src map[K]uint64) map[K]uint64 {
 	if dst == nil {
 		dst = make(map[K]uint64, len(src))
@@ -221,7 +222,7 @@ func AddCounts[K comparable](dst, src map[K]uint64) map[K]uint64 {
 	return dst
 }
 
-// Runs returns the number of runs that have come to an end. One that crashes or hangs has no summary.
+// Runs returns the number of completed runs. Runs that crash or hang produce no summary and are not counted.
 func (s *Summary) Runs() (runs uint64) {
 	//lint:sorted sums do not depend on the order
 	for _, n := range s.Lengths {
@@ -230,7 +231,7 @@ func (s *Summary) Runs() (runs uint64) {
 	return runs
 }
 
-// Median returns the median number of operations in a run, rounded down to two digits.
+// Median returns the median number of operations per run, rounded down to two significant digits.
 func (s *Summary) Median() int {
 	below, runs := uint64(0), s.Runs()
 	for _, length := range slices.Sorted(maps.Keys(s.Lengths)) {

@@ -1,8 +1,8 @@
-// Package coverage has the coverage probes that are derived from the events of a simulation, and says how soon a sweep
-// must hit each probe.
+// Package coverage derives coverage probes from simulation events and defines how many seeds a sweep may take to hit
+// each probe.
 //
-// The client core, the network and the cluster count their own branches and faults. This package adds what none of
-// them sees alone: which stage of a request each fault hits.
+// The client core, network and cluster count their own branches and faults. This package tracks something none of them
+// can see alone: which stage a request is in when a fault occurs.
 package coverage
 
 import (

@@ -15,7 +15,7 @@ type faultListener struct {
 	stages  []stage // the stage of each caller's request
 }
 
-// A stage says how far a caller's request has progressed.
+// A stage describes how far a caller's request has progressed.
 type stage uint8
 
 const (
@@ -23,7 +23,7 @@ const (
 	stageUnsent          // queued in the client
 	stageWriting         // handed to the transport
 	stageSent            // accepted by the transport, but not yet committed
-	stageQueued          // committed, and waiting for the lock
+	stageQueued          // committed and waiting for the lock
 	stageGranted         // the grant is in flight
 	stageReleasing       // a release is in flight
 	numStages      = int(iota)
@@ -31,7 +31,7 @@ const (
 
 var stageNames = [numStages]string{"", "unsent", "writing", "sent", "queued", "granted", "releasing"}
 
-// stageProbes returns a probe for every stage from stageUnsent on.
+// stageProbes returns one probe per stage, starting with stageUnsent.
 func stageProbes(name string) (probes []probe.Probe) {
 	for _, stage := range stageNames[stageUnsent:] {
 		probes = append(probes, probe.New("stage/"+name+"/"+stage))
@@ -39,7 +39,7 @@ func stageProbes(name string) (probes []probe.Probe) {
 	return probes
 }
 
-// The probes for the events that can hit a request at any stage.
+// Probes for events that can affect a request at any stage.
 var (
 	forgeryProbes = stageProbes("byzantine-reply")
 	closeProbes   = stageProbes("close")
@@ -94,8 +94,8 @@ func (l *faultListener) Observe(e *trace.Event) {
 	}
 }
 
-// hitStages hits the probes of the stages that the requests of a client are in, or those of all clients if client is
-// trace.None.
+// hitStages hits the probe for each stage that currently holds one of the client's requests. If client is trace.None,
+// it considers all clients.
 func (l *faultListener) hitStages(probes []probe.Probe, client int16) {
 	stages := l.stages
 	if client != trace.None {

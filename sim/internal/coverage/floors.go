@@ -8,23 +8,23 @@ import (
 	"ticketing/sim/spec"
 )
 
-// A floor says within how many seeds of which scenario a probe must be hit.
+// A floor is a minimum coverage requirement: a probe must be hit within this many seeds of the given scenario.
 type floor struct {
 	scenario string
 	seeds    uint64
 }
 
-// Floor returns the number of seeds of a sweep within which a coverage probe must be hit. If it is not, the simulations
-// no longer test what the probe stands for. Floor returns 0 if another scenario covers the probe.
+// Floor returns how many seeds a sweep of s may take to hit a coverage probe. Missing the probe means the simulations
+// no longer exercise the behavior it marks. Floor returns 0 if the probe is covered by a different scenario.
 //
-// It also returns 0 for every client but the core, with which the floors were measured. Another client lacks the core's
-// probes and may never reach some stages of a request; the scorecard says what it did not exercise. The same goes for a
-// Spec that fixes sizes or faults.
+// The limits were measured with the core and default settings, so Floor also returns 0 if s uses another client or
+// overrides sizes or faults. Other clients lack the core's probes and may never reach some request stages; the
+// scorecard shows what they did not exercise.
 func Floor(s spec.Spec, probe string) (seeds uint64) {
 	switch fault.Named(probe).Row().Needs {
-	case fault.Process, fault.WallClock, fault.Wire04: // the core has none of these
+	case fault.Process, fault.WallClock, fault.Wire04: // the core supports none of these
 		return 0
-	case fault.Guest, fault.Contexts, fault.Preemptible, fault.TLS: // nor is it a guest
+	case fault.Guest, fault.Contexts, fault.Preemptible, fault.TLS: // the core does not run as a guest
 		return 0
 	}
 	f := cmp.Or(rare[probe], common)
@@ -34,12 +34,13 @@ func Floor(s spec.Spec, probe string) (seeds uint64) {
 	return f.seeds
 }
 
-// RejectionsFloor returns how many histories Porcupine must reject in a sweep of s that has so many runs with a faulty
-// server. If it rejects fewer, then it or the lock model accepts too much, or the faults no longer reach the callers.
+// RejectionsFloor returns the minimum number of histories Porcupine must reject in a sweep of s, given the number of
+// faulty-server runs. Fewer rejections mean that Porcupine or the lock model is too permissive, or that the faults are
+// no longer visible to callers.
 //
-// It rejects about three in ten, so a floor of one in ten leaves room for other clients, and the first forty runs for
-// chance. The floor is 0 for a scenario whose fault hardly shows in a history, and for a Spec that fixes sizes or
-// faults: with one caller, for example, no two grants can overlap.
+// Porcupine typically rejects about 30% of these histories. The floor is only 10% to allow for other clients, and it
+// ignores the first 40 runs to allow for chance. It is 0 if the scenario's fault rarely shows up in a history, or if s
+// overrides sizes or faults. With a single caller, for example, grants can never overlap.
 func RejectionsFloor(s spec.Spec, faultyRuns uint64) uint64 {
 	const share, spared = 10, 40
 	measured := spec.Spec{Scenario: s.Scenario, Client: s.Client, Driver: s.Driver, Checks: s.Checks, Known: s.Known}
@@ -52,11 +53,11 @@ func RejectionsFloor(s spec.Spec, faultyRuns uint64) uint64 {
 	return (max(faultyRuns, spared) - spared) / share
 }
 
-// common is the floor of every probe that is not in rare. Each was hit in at least 80 of 30,000 runs.
+// common is the floor for all probes not listed in rare. Each of these probes was hit in at least 80 of 30,000 runs.
 var common = floor{spec.Mix, 10_000}
 
-// rare has the floors of the probes that the default mix seldom hits. Within its floor, each is hit in at least 30 runs
-// on average, so a sweep does not miss it by chance.
+// rare holds the floors for probes the default mix seldom hits. Each floor allows enough seeds for at least 30 runs to
+// hit the probe on average, so a sweep will not miss it by chance.
 var rare = map[string]floor{
 	"moved/self":             {"byzantine", 10_000},
 	"overlap.shared-token":   {"byzantine", 10_000},

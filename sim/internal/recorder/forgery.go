@@ -6,20 +6,20 @@ import (
 	"ticketing/model/trace"
 )
 
-// replyForged keeps the checker from blaming a client for believing the forged reply e. Normally it taints the token,
-// which exempts the whole grant.
+// replyForged prevents the checker from blaming a client for trusting the forged reply e. Normally it taints the token,
+// which exempts the whole grant from checking.
 //
-// A grant that a caller already received stays in force, however, and only the client's later answers to its releases
-// become Indeterminate. Otherwise a forged copy would excuse a client that frees its own caller's lock. Such a grant is
-// tainted only if the forgery may have had one of two effects that a correct client cannot prevent:
+// If a caller already received the grant, however, the grant is still checked, and only the later results of releasing
+// it become Indeterminate. Otherwise a forged duplicate would hide a bug in which the client frees a lock its own
+// caller holds. A delivered grant is tainted only in two cases that a correct client cannot prevent:
 //
-//   - It matches an unanswered acquire. The client then delivers the grant to a second caller, or releases it if that
-//     caller has given up. A client with bounded memory cannot tell such a reply from a real one.
-//   - A client that does not know the holder takes it for an orphan, and releases it.
+//   - The forgery may match a pending acquire. The client then delivers the grant to a second caller, or releases it if
+//     that caller gave up. A client with bounded memory cannot distinguish this reply from a real one.
+//   - A client that is unaware of the holder mistakes the grant for an orphan and releases it.
 func (r *Recorder) replyForged(e *trace.Event) {
 	switch id := grantIn(e); {
 	case e.Key == trace.None:
-		// A reply that names none of the run's keys matches no operation.
+		// A reply for an unknown key cannot match any operation.
 	case r.deliveredByAnyClient(id):
 		r.update(id, func(use *grantUse) {
 			use.forged = true
@@ -40,8 +40,8 @@ func (r *Recorder) deliveredByAnyClient(id grantID) bool {
 	return false
 }
 
-// mayMatchAcquire reports whether the reply e may match an acquire that has no reply yet. It ignores connections, so it
-// also returns true for an acquire that was lost with its connection.
+// mayMatchAcquire reports whether the reply e could match an unanswered acquire. It ignores connections, so an acquire
+// still matches after its connection is lost.
 func (r *Recorder) mayMatchAcquire(e *trace.Event) bool {
 	acquire, written := r.owners[e.Owner]
 	if !written {
@@ -52,7 +52,7 @@ func (r *Recorder) mayMatchAcquire(e *trace.Event) bool {
 	return !answered && op.Key == int32(e.Key)
 }
 
-// grantDelivered records that a caller received a grant, and taints the grant if a forged copy may be the cause.
+// grantDelivered records that a caller received a grant. It taints the grant if it may have come from a forged reply.
 func (r *Recorder) grantDelivered(id grantID) {
 	r.update(id, func(use *grantUse) {
 		use.delivered, use.protected = true, true
@@ -69,7 +69,7 @@ func (r *Recorder) laneReleaseStarted(id grantID) {
 	}
 }
 
-// forgetDelivered records that a client crashed, and so no longer knows which grants its callers received.
+// forgetDelivered records that a crashed client no longer knows which grants its callers received.
 func (r *Recorder) forgetDelivered(client int16) {
 	for i := range r.h.Ops {
 		if op := &r.h.Ops[i]; op.Client == int32(client) && op.Outcome == model.Granted {

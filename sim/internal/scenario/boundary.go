@@ -44,7 +44,7 @@ func boundaryValues(p *builder) {
 // longDurations draws durations up to the maximum that the protocol and the options allow. Virtual time is free.
 func longDurations(p *builder) {
 	const hour, day = time.Hour, 24 * time.Hour
-	p.shipped = false // The default heartbeat would test the connection thousands of times in one wait.
+	p.shipped = false // The default heartbeat would fire thousands of times during one wait.
 	w := &p.Workload
 	o := &p.Core
 	w.WaitsMax = oneOf[uint32](p, "scenario.slow-wait", millisMax, lineFeedMillis, w.WaitsMax)

@@ -28,19 +28,19 @@ type builder struct {
 	src   choice.Source
 	given spec.Spec
 
-	adapter *adapter.Adapter // of the client under test
+	adapter *adapter.Adapter // adapter for the client under test
 
-	keys    int // becomes Params.Keys, with keyName
+	keys    int // number of keys; fit builds Params.Keys from this and keyName
 	keyName func(i int) string
 	breaks  fault.Fault // see Scenario.Breaks
-	density uint16      // the probability that a run enables a fault
-	extreme bool        // the run has boundary values
-	long    bool        // the run is one of the few that take most of a sweep's time
-	shipped bool        // the client gets its default options, whatever has been drawn; see useDefaultOptions
-	crowded bool        // the run keeps its hundreds of callers although its client is slow; see crowd
-	patient bool        // every wait is long, and has to stay so whatever time costs the client; see patientCallers
+	density uint16      // probability that any given fault is enabled in this run
+	extreme bool        // the run uses boundary values
+	long    bool        // this is one of the few long runs that dominate a sweep's time
+	shipped bool        // replace the drawn client options with defaults; see useDefaultOptions
+	crowded bool        // keep hundreds of callers even if the client is slow; see crowd
+	patient bool        // keep all waits long even if the client is slow; see patientCallers
 
-	exactKeys bool // every client can take the keys as they are
+	exactKeys bool // the keys work with every client and need no sanitizing
 }
 
 // isSlow reports whether the client is a guest or a driver, whose runs take far longer than the core's.
@@ -48,7 +48,7 @@ func (p *builder) isSlow() bool { return p.adapter.Cost > 1 || p.adapter.Traits(
 
 func (p *builder) choose(name string, n int) int { return p.chooseRarely(name, n, 0) }
 
-// chooseRarely draws a number in [0, n) that is not zero with the given probability; see [choice.Label].
+// chooseRarely draws a number in [0, n) that is nonzero with probability prob; see [choice.Label].
 func (p *builder) chooseRarely(name string, n int, prob uint16) int {
 	return p.src.Choose(choice.Label{Stream: choice.Scenario, Name: name, Probability: prob}, n)
 }
@@ -66,10 +66,10 @@ func oneOf[T any](p *builder, name string, options ...T) T {
 // A quantity is a size, a limit or a time.
 type quantity interface{ ~int | ~uint32 | ~int64 }
 
-// rung returns value i of the ladder lo, 1.5 lo, 2 lo, 3 lo, 4 lo, 6 lo and so on, rounded down.
+// rung returns element i of the sequence lo * (1, 1.5, 2, 3, 4, 6, ...), rounded down.
 func rung[T quantity](lo T, i int) T { return lo << (i / 2) * T(2+i%2) / 2 }
 
-// rungs returns the number of values on the ladder from lo to hi.
+// rungs returns how many values of rung(lo, i) are at most hi.
 func rungs[T quantity](lo, hi T) (n int) {
 	for rung(lo, n) <= hi {
 		n++
@@ -77,7 +77,7 @@ func rungs[T quantity](lo, hi T) (n int) {
 	return n
 }
 
-// logUniform draws a value from lo to hi, so that every doubling is equally likely. Shrinking prefers lo.
+// logUniform draws a value between lo and hi, uniformly on a logarithmic scale. Shrinking prefers lo.
 func logUniform[T quantity](p *builder, name string, lo, hi T) T {
 	return rung(lo, p.choose(name, rungs(lo, hi)))
 }

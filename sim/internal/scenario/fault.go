@@ -15,9 +15,9 @@ import (
 	"ticketing/sim/spec"
 )
 
-// This file turns the rows of package fault into the rates of one run.
+// This file derives a run's fault rates from the table in package fault.
 
-// oneIn returns the rate of one in n opportunities, or 0 if n is 0.
+// oneIn returns the rate for a probability of 1/n, or 0 if n is 0.
 func oneIn(n uint16) uint16 {
 	if n == 0 {
 		return 0
@@ -25,10 +25,10 @@ func oneIn(n uint16) uint16 {
 	return choice.ProbOne / n
 }
 
-// allowed is the rate of a variant that may be injected, and of a fault that is on for the whole run.
+// allowed is the rate used to enable on/off faults: variants, and faults that last for the whole run.
 const allowed = choice.ProbOne
 
-// defaultRates has the rates with which every run starts. They inject nothing by themselves.
+// defaultRates holds every run's initial rates. On their own, they inject no faults.
 var defaultRates = func() (rates cluster.Rates) {
 	for f := range fault.All {
 		rates[f] = oneIn(f.Row().Default)
@@ -39,7 +39,7 @@ var defaultRates = func() (rates cluster.Rates) {
 	return rates
 }()
 
-// hasFaults reports whether a run has a broken node, or any fault that defaultRates lacks.
+// hasFaults reports whether the run has a broken node or enables any fault beyond defaultRates.
 func hasFaults(p *builder) bool {
 	for f := range fault.All {
 		if p.Rates[f] != 0 && defaultRates[f] == 0 {
@@ -49,8 +49,8 @@ func hasFaults(p *builder) bool {
 	return p.Server.BrokenNodes > 0
 }
 
-// rateDraws has the name of the draw that gives each fault its rate: "scenario.hide-leader" for server.hide-leader. A
-// fault of the network keeps its whole name, because both it and the nemesis have a reset.
+// rateDraws maps each fault to the name of the random draw that sets its rate, such as "scenario.hide-leader" for
+// server.hide-leader. Network faults keep their prefix, because both the network and the nemesis have a "reset" fault.
 var rateDraws = func() (names [fault.Num]string) {
 	for f := range fault.All {
 		component, name, _ := strings.Cut(f.String(), ".")
@@ -62,7 +62,7 @@ var rateDraws = func() (names [fault.Num]string) {
 	return names
 }()
 
-// drawRates draws the rate of each selected fault, as its row says.
+// drawRates draws a rate for each selected fault, using the swarm settings in the fault table.
 func drawRates(p *builder, selects func(fault.Fault) bool) {
 	for f := range fault.All {
 		s := &f.Row().Swarm
@@ -78,7 +78,7 @@ func drawRates(p *builder, selects func(fault.Fault) bool) {
 	}
 }
 
-// dropUnsupportedFaults turns off the faults that need something that the client lacks.
+// dropUnsupportedFaults disables faults that require a feature the client lacks.
 func dropUnsupportedFaults(p *builder, a *adapter.Adapter) {
 	for f := range fault.All {
 		if !meets(&p.Traits, a, f.Row().Needs) {
@@ -87,8 +87,8 @@ func dropUnsupportedFaults(p *builder, a *adapter.Adapter) {
 	}
 }
 
-// CheckFaults returns an error if s turns on a fault that the clients of a do not support, or that is injected only in
-// another scenario. A group needs one supported fault.
+// CheckFaults returns an error if s enables a fault that the adapter's client does not support or that belongs to a
+// different scenario. A group must contain at least one supported fault.
 func CheckFaults(s spec.Spec, a *adapter.Adapter) error {
 	given, err := spec.ParseRates(s.Faults)
 	if err != nil || s.Faults == "" {
@@ -141,13 +141,13 @@ func meets(t *trace.Traits, a *adapter.Adapter, need fault.Need) bool {
 		return a.Guest && a.Tuned
 	case fault.Process:
 		return t.Sockets
-	case fault.InProcess: // a process may redial without a pause for as long as a node rejects it
+	case fault.InProcess: // a driver process may redial in a tight loop while a node keeps rejecting it
 		return !t.Sockets && t.Wire == trace.Wire03
 	}
 	return true
 }
 
-// overrideFaults applies the rates that the user has given. That of a single fault replaces that of its group.
+// overrideFaults applies the user-specified rates. A fault's own rate overrides its group's rate.
 func overrideFaults(p *builder) {
 	given, _ := spec.ParseRates(p.given.Faults) // The Spec is valid.
 	if given.OthersOff {
@@ -162,7 +162,7 @@ func overrideFaults(p *builder) {
 	}
 	addPrerequisites(p, rates)
 
-	// The variants that are named become the only ones of their family, so that the rate is theirs.
+	// If the user listed specific variants, disable the rest of their family so that the rate applies only to them.
 	for f := range fault.All {
 		if family := f.Row().Family; family != fault.None && rates[f] != 0 {
 			setRate(p, family, 0)
@@ -176,8 +176,9 @@ func overrideFaults(p *builder) {
 	removeCauses(p, given.OthersOff, rates)
 }
 
-// spreadRate adds to rates what the rate r of group g means for its faults, unless rates has them already. Zero
-// applies to all of them. Any other rate goes to one of the group's ways, and turns off the other ways.
+// spreadRate expands group g's rate r into per-fault entries in rates, keeping any existing entries. A zero rate
+// disables every fault in the group. Any other rate is assigned to one randomly chosen primary fault, and the group's
+// other primary faults are disabled.
 func spreadRate(p *builder, g fault.Group, r spec.Rate, rates map[fault.Fault]spec.Rate) {
 	chosen := fault.None
 	if r != 0 {
@@ -187,7 +188,7 @@ func spreadRate(p *builder, g fault.Group, r spec.Rate, rates map[fault.Fault]sp
 
 	for f := range fault.All {
 		switch _, named := rates[f]; {
-		case named, !f.In(g), f.Row().Family != fault.None: // a variant follows its family
+		case named, !f.In(g), f.Row().Family != fault.None: // variants inherit their family's rate
 		case f == chosen:
 			rates[f] = r
 		case r == 0, !f.Row().Secondary:
@@ -196,7 +197,7 @@ func spreadRate(p *builder, g fault.Group, r spec.Rate, rates map[fault.Fault]sp
 	}
 }
 
-// drawnRate returns r, or draws a rate if the user has left that to the seed.
+// drawnRate returns r, or a random rate if the user did not specify one.
 func drawnRate(p *builder, name string, r spec.Rate) spec.Rate {
 	if r != spec.RateDrawn {
 		return r
@@ -204,7 +205,7 @@ func drawnRate(p *builder, name string, r spec.Rate) spec.Rate {
 	return spec.RateOne / oneOf[spec.Rate](p, choice.ScenarioPrefix+name+"-rate", 20, 5, 2)
 }
 
-// addPrerequisites adds to rates the faults that those in it must come after, unless the run has them anyway.
+// addPrerequisites enables the prerequisite of each fault in rates, unless it is already enabled or explicitly listed.
 func addPrerequisites(p *builder, rates map[fault.Fault]spec.Rate) {
 	for f := range fault.All {
 		before := f.Row().After
@@ -214,10 +215,10 @@ func addPrerequisites(p *builder, rates map[fault.Fault]spec.Rate) {
 	}
 }
 
-// setRate gives f the rate r, and makes sure that it gets opportunities.
+// setRate sets f's rate to r and adjusts the run so that f can occur.
 func setRate(p *builder, f fault.Fault, r spec.Rate) {
 	row := f.Row()
-	if row.Breaks != "" && f != p.breaks { // only its own scenario makes sure that it has an effect
+	if row.Breaks != "" && f != p.breaks { // Outside its own scenario, this fault might have no effect.
 		return
 	}
 
@@ -237,10 +238,10 @@ func setRate(p *builder, f fault.Fault, r spec.Rate) {
 	createOpportunities(p, f)
 }
 
-// createOpportunities changes a run so that f can strike, even if the scenario was not made for it.
+// createOpportunities adjusts the run so that f can be injected, even if the scenario was not designed for it.
 func createOpportunities(p *builder, f fault.Fault) {
 	row := f.Row()
-	p.FirstCall = false // the fault may fail the first call
+	p.FirstCall = false // the fault may cause the first call to fail
 	p.Nodes = max(p.Nodes, row.Nodes)
 	if row.Per == fault.Turn {
 		p.Nemesis.Budget = max(p.Nemesis.Budget, 12)
@@ -249,7 +250,7 @@ func createOpportunities(p *builder, f fault.Fault) {
 		p.Server.GrantsOnly, p.Server.NearMisses = false, true
 	}
 
-	// These need several requests in flight on one connection.
+	// These faults need several requests in flight on one connection.
 	if f.In(fault.Reordering) || f == fault.ByzantineSharedGrant || f == fault.Overloaded || f == fault.Overflow {
 		p.Callers = max(p.Callers, 3)
 	}
@@ -263,7 +264,7 @@ func createOpportunities(p *builder, f fault.Fault) {
 	}
 }
 
-// removeCauses keeps the faults that are turned off from coming about without a draw.
+// removeCauses prevents disabled faults from occurring naturally, for example when a small buffer overflows.
 func removeCauses(p *builder, othersOff bool, rates map[fault.Fault]spec.Rate) {
 	turnedOff := func(f fault.Fault) bool {
 		r, named := rates[f]

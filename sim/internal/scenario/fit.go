@@ -21,7 +21,7 @@ func fit(p *builder) {
 	p.Tuning = &p.Core
 	p.OwnerBase = p.Core.OwnerBase + p.Core.First
 	p.Traits = a.Traits(p.Tuning).WithDefaults()
-	if a.Core && p.given.Checks.Invariants()&rule.OfPolicy != 0 { // Checking it in vain would only cost time.
+	if a.Core && p.given.Checks.Invariants()&rule.OfPolicy != 0 { // To save time, check the policy only if selected.
 		p.Policy = new(p.options())
 	}
 	dropUnsupportedFaults(p, a)
@@ -39,7 +39,7 @@ func fit(p *builder) {
 		fitWire04(p)
 	}
 	if !a.Tuned {
-		// Another client may stay connected to every address, keep a pool, or dial for each call.
+		// A third-party client may stay connected to every address, keep a pool, or dial for each call.
 		limitIdleTime(p)
 		p.Aliases = false
 		p.Net.Conns += p.Clients * 2 * (p.Nodes + p.Callers)
@@ -50,13 +50,15 @@ func fit(p *builder) {
 		p.Entropy = uint64(p.choose("scenario.entropy", 1<<16))
 		mayRecover := hasFaults(p) && !p.FirstCall && !p.isOutage() &&
 			p.Rates[fault.WrongSecret] == 0 && p.Rates[p.breaks] == 0
-		// No other check notices a client that keeps dialing a slow leader and never gets in. And the contract allows
-		// so many tries at broken nodes that the calls of a short run are often used up first.
+		// Force a recovery phase when nothing else would expose a stuck client. No other check catches a client that
+		// keeps dialing a slow leader without ever connecting. With broken nodes, the contract allows so many attempts
+		// that a short run often runs out of calls first.
 		mayGetStuck := p.Rates[fault.SlowAdmission] > 0 || p.Rates[fault.BreakLeader] > 0 && !a.Tuned
-		// The other runs close each client as soon as its callers are done, which may be in the middle of a burst.
+		// Runs without a recovery phase close each client as soon as its callers finish, possibly during a fault burst.
 		p.Recovery = mayRecover && (p.chooseRarely("scenario.recovery", 2, 3*choice.ProbOne/4) == 1 || mayGetStuck)
 
-		// The bounds of the contract are generous, so a client that does nothing shows only if it lives that long.
+		// Sometimes delay Close, because a stalled client is caught only if it outlives the contract's generous time
+		// limits.
 		if !p.isOutage() && p.rarely("scenario.late-close", 4) {
 			p.Workload.CloseIn = window(2*p.Overrun(), 2*p.Overrun())
 			p.QuiescentIn += p.Workload.CloseIn.Max
@@ -70,33 +72,35 @@ func fit(p *builder) {
 	}
 	p.Net.Conns = min(p.Net.Conns, network.MaxConns)
 
-	// A round has up to three calls in sequence, Close follows, and the client's clock may run at about half speed.
+	// Allow for up to three sequential calls per round plus Close, on a client clock running at about half speed.
 	p.QuiescentIn += 8 * p.Overrun()
 	if p.Rates[fault.Deadline] > 0 {
-		// A client need not shorten a wait to its deadline, and the server may go on waiting after the caller has left.
+		// A client need not cap its wait at the deadline, so the server may keep waiting after the caller gives up.
 		p.QuiescentIn += time.Duration(p.Workload.WaitWithDeadline) * ms
 	}
 	p.StepsMax = 200_000 + 1000*int64(p.Ops+p.Clients*p.Crowd)
 	if a.Cost > 1 && p.given.Ops == 0 && !p.isOutage() {
-		// An operation takes about six steps. A client that redials without a pause can take a thousand.
+		// An operation usually takes about six steps, but can take a thousand if the client redials in a tight loop.
 		p.LastCallStep = 2048 + 16*int64(p.Ops)
 	}
 }
 
-// The sizes of the crowd in a recovery phase.
+// Limits on Params.Crowd, the number of concurrent calls each client receives during the recovery phase.
 const (
-	crowdMin    = 3    // Even a client that declares no capacity gets several calls at once, if only to refuse them.
-	crowdMean   = 16   // A larger crowd is so rare that it adds this many calls to the average run.
-	crowdSquare = 4096 // The time of the checks grows with the square of a crowd, so that has a mean too.
-	crowdMax    = 1024 // A client with more capacity is not filled, because that would take too long.
+	crowdMin    = 3    // minimum, even for a client that declares no capacity and may refuse the extra calls
+	crowdMean   = 16   // target average per run; larger crowds are made proportionally rarer
+	crowdSquare = 4096 // target average of the squared size, because checking time is quadratic
+	crowdMax    = 1024 // maximum, because filling a larger capacity would take too long
 
-	// othersCrowdMax is for any other client, which may need a thread and a connection for each call. The simulator
-	// allows a few hundred of those. On wire 0.4, each call also needs a lease of its own that fits in a byte.
+	// othersCrowdMax is the maximum for third-party clients. They may need a thread and a connection per call, and the
+	// simulator supports only a few hundred of each. On wire 0.4, each call also needs a unique lease that fits in a
+	// byte.
 	othersCrowdMax = 128
 )
 
-// fitRecovery adds what the recovery phase needs: a key for each client, and a crowd that fills the client's capacity.
-// Only the call that takes the last place shows whether the faults have made the client lose one.
+// fitRecovery prepares the recovery phase by adding a key per client and choosing the number of concurrent calls. Some
+// runs fill the client's whole capacity, because a slot leaked during the faults shows up only when every slot is
+// needed.
 func fitRecovery(p *builder) {
 	for c := range p.Clients {
 		p.Keys = append(p.Keys, "spare"+strconv.Itoa(c))
@@ -112,16 +116,16 @@ func fitRecovery(p *builder) {
 	p.Crowd = min(p.Crowd, cmp.Or(p.given.Callers, p.Crowd))
 
 	if !p.adapter.Tuned {
-		// The timeouts of another client are not drawn to suit the network, so the network has to suit them. A dial
-		// with its handshake takes up to five messages.
+		// We cannot tune a third-party client's timeouts, so cap the network delay to fit them. Dialing and completing
+		// the handshake takes up to five messages.
 		p.Net.DelayMax = min(p.Net.DelayMax, max(ms, p.Traits.ShortestTimeout/32))
 		p.Net.DelayMin = min(p.Net.DelayMin, p.Net.DelayMax)
-		p.Net.Conns += p.Clients * p.Crowd // It may dial for each call.
+		p.Net.Conns += p.Clients * p.Crowd // The client may dial once per call.
 	}
 }
 
-// outlastTimeouts makes the waits of patient callers twice as long as the client may stay at a frozen node, if they are
-// shorter than that. The wire limits them.
+// outlastTimeouts extends the callers' waits to at least twice as long as the client may stay on a frozen node, up to
+// the longest wait the wire format can express.
 func outlastTimeouts(p *builder) {
 	w := &p.Workload
 	wait := max(time.Duration(w.WaitsMax)*ms, 2*p.Traits.FrozenLimit())
@@ -134,7 +138,7 @@ func outlastTimeouts(p *builder) {
 	p.QuiescentIn = max(p.QuiescentIn, 12*wait)
 }
 
-// fitProcess suits a client that is a real process, for which every start and every dial is expensive.
+// fitProcess adapts the run to a client in a child process, where every restart and dial is expensive.
 func fitProcess(p *builder) {
 	p.Names = cluster.LoopbackNames
 	p.Aliases = false
@@ -142,13 +146,13 @@ func fitProcess(p *builder) {
 		p.keyName = func(i int) string { return strings.Map(printable, keyName(i)) }
 	}
 
-	// Otherwise starting the processes would take most of the time of a short run.
+	// Lengthen short runs, which would otherwise be dominated by process startup.
 	if p.given.Ops == 0 && !p.long && !p.FirstCall {
 		p.Ops *= 4
 		p.Nemesis.CalmMax *= 4
 	}
 
-	// Such a client may redial without a pause for as long as a node rejects it.
+	// Keep fault bursts short, because the client may redial in a tight loop while a node keeps rejecting it.
 	if !p.patient {
 		limitBurst(p, 12*time.Second)
 	}
@@ -158,7 +162,7 @@ func fitProcess(p *builder) {
 // fitWire04 keeps a run within what wire 0.4 can express.
 func fitWire04(p *builder) {
 	limitWork(p)
-	p.Callers = min(p.Callers, 128) // each acquire has a lease of its own, which must fit in a byte
+	p.Callers = min(p.Callers, 128) // each acquire uses a unique lease, which must fit in a byte
 	p.Workload.WaitWithDeadline = min(p.Workload.WaitWithDeadline, math.MaxUint8*1000)
 	p.Nodes = cmp.Or(p.given.Nodes, p.Nodes|1)
 	p.Names = cluster.LoopbackNames
@@ -173,7 +177,7 @@ func printable(r rune) rune {
 	return r
 }
 
-// limitWork bounds the sizes that were drawn for a slow client.
+// limitWork caps the randomly drawn sizes for a slow client.
 func limitWork(p *builder) {
 	p.Clients = cmp.Or(p.given.Clients, min(p.Clients, 2))
 	if !p.crowded {
@@ -183,9 +187,10 @@ func limitWork(p *builder) {
 	limitIdleTime(p)
 }
 
-// limitIdleTime suits a client for which virtual time is not free, because it redials or polls on timers of its own.
+// limitIdleTime shortens the run's waits and fault bursts. Simulated time is expensive for clients that redial or poll
+// on their own timers.
 func limitIdleTime(p *builder) {
-	// With some latency, time passes even if the client redials without a pause.
+	// A minimum latency ensures that time advances even if the client redials in a tight loop.
 	p.Net.DelayMin = max(p.Net.DelayMin, ms)
 	if p.patient {
 		return
@@ -197,8 +202,8 @@ func limitIdleTime(p *builder) {
 		*millis = min(*millis, uint32(limit/ms))
 	}
 	w.Hold.Max = min(w.Hold.Max, limit/4)
-	// Some default timeouts of this module's client are longer than the limit. It can afford bursts that reach them,
-	// because its back-off soon grows to seconds.
+	// Some of our client's default timeouts exceed the limit, so keep bursts long enough to trigger them. This is cheap
+	// because its back-off quickly grows to seconds.
 	if !p.shipped {
 		limitBurst(p, limit)
 	}

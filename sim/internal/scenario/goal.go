@@ -9,15 +9,14 @@ import (
 	"ticketing/model/trace"
 )
 
-// A Goal is what a scope exists to reach: a run that has these milestones in this order, with any other events between
-// them. A client that does nothing breaks few rules, so a search that has no such run proves too little. A goal has
-// from 1 to MilestonesMax milestones.
+// A Goal is a sequence of 1 to MilestonesMax milestones that at least one run of a scope must reach in order. Other
+// events may occur in between. Goals guard against vacuous passes, since a client that does nothing breaks few rules.
 type Goal []Milestone
 
-// MilestonesMax is the length of the longest Goal.
+// MilestonesMax is the maximum length of a Goal.
 const MilestonesMax = 8
 
-// String says what g is, as in "a lease expires, then a caller gets a grant".
+// String describes g, for example "a lease expires, then a caller gets a grant".
 func (g Goal) String() string {
 	var texts []string
 	for _, m := range g {
@@ -26,13 +25,13 @@ func (g Goal) String() string {
 	return strings.Join(texts, ", then ")
 }
 
-// A Milestone is a class of events.
+// A Milestone is one step of a [Goal], reached when a matching event occurs.
 type Milestone struct {
-	Text string                    // a clause for people, such as "a lease expires"
-	Is   func(e *trace.Event) bool // reports whether e is such an event
+	Text string                    // human-readable clause, such as "a lease expires"
+	Is   func(e *trace.Event) bool // reports whether e matches the milestone
 }
 
-// The milestones of the goals in Scopes.
+// Milestones used by the goals in Scopes.
 var (
 	queued      = happens(trace.AcquireQueued, "an acquire queues")
 	dialed      = happens(trace.DialStarted, "a client dials")
@@ -56,10 +55,10 @@ var (
 	expired = Milestone{"a lease expires", func(e *trace.Event) bool {
 		return e.Kind == trace.LockFreed && !e.Released
 	}}
-	orphanReleased = Milestone{"a client releases a grant that no caller got", func(e *trace.Event) bool {
+	orphanReleased = Milestone{"a client releases a grant no caller received", func(e *trace.Event) bool {
 		return e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease && !e.LeaderCheck && e.Op == 0
 	}}
-	resentInVain = Milestone{"a release ends Indeterminate after several tries", func(e *trace.Event) bool {
+	resentInVain = Milestone{"a release ends Indeterminate after several attempts", func(e *trace.Event) bool {
 		return indeterminate.Is(e) && e.Tries > 1
 	}}
 )
@@ -77,7 +76,7 @@ func reads(frame wire.Op, text string) Milestone {
 }
 
 func strikes(f fault.Fault) Milestone {
-	return Milestone{fmt.Sprint(f, " strikes"), func(e *trace.Event) bool { return e.Fault == f }}
+	return Milestone{fmt.Sprint(f, " is injected"), func(e *trace.Event) bool { return e.Fault == f }}
 }
 
 func locks(key int16) Milestone {

@@ -9,7 +9,7 @@ import (
 
 // Mixed returns the scenario that [spec.Mix] selects for a seed. Consecutive seeds spread evenly over the scenarios.
 func Mixed(seed uint64) string {
-	const goldenRatio = 0x9e3779b97f4a7c15 // 2^64 divided by it
+	const goldenRatio = 0x9e3779b97f4a7c15 // 2^64 divided by the golden ratio
 	n := seed * goldenRatio >> 58          // Fibonacci hashing into 0..63
 	for i := range All {
 		if n < All[i].share {
@@ -17,7 +17,7 @@ func Mixed(seed uint64) string {
 		}
 		n -= All[i].share
 	}
-	panic("scenario: the shares of the mix do not add up to 64")
+	panic("scenario: the mix weights do not add up to 64")
 }
 
 // ForSeed returns s with [spec.Mix] replaced by the scenario that the seed selects.

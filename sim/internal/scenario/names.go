@@ -10,7 +10,7 @@ import (
 	"ticketing/sim/internal/cluster"
 )
 
-// shortKey returns a, b and so on up to z, and then k26.
+// shortKey returns the i'th key in the sequence a, b, ..., z, k26, k27, ...
 func shortKey(i int) string {
 	if i < 26 {
 		return string(rune('a' + i))
@@ -18,8 +18,8 @@ func shortKey(i int) string {
 	return "k" + strconv.Itoa(i)
 }
 
-// unusualKeys are valid, although they have multi-byte characters, controls, Unicode spaces or U+FFFD. The first and
-// the third differ only in normalization.
+// unusualKeys lists valid keys that contain multi-byte characters, control characters, Unicode spaces or U+FFFD. The
+// first and third differ only in Unicode normalization.
 var unusualKeys = [...]string{"\u00e9", "\x00\t\u0085\u2028", "e\u0301", "열쇠\ufffd\U0010ffff"}
 
 // names draws the keys and, sometimes, the addresses and the secret.
@@ -35,7 +35,7 @@ func names(p *builder) {
 	case 4, 5:
 		p.Names = cluster.LongNames
 		p.keyName = func(i int) string { return padded(shortKey(i), wire03.MaxKey) }
-	case 6: // a frame that does not fit in a write can be followed by one that would
+	case 6: // Mix key lengths, so that a frame too large for a write can be followed by one that would fit.
 		p.Names = cluster.LongNames
 		p.keyName = func(i int) string { return padded(shortKey(i), wire03.MaxKey>>(i*3%5)) }
 	case 7:
@@ -45,9 +45,9 @@ func names(p *builder) {
 	}
 }
 
-// spellings has groups of keys that differ in one respect only. Each key is also untidy in the other respects, so that
-// almost any run with them shows a client that cleans a key before it sends it. A # stands for the rest of the name.
-// They have no white space and no controls, which the lines of a driver cannot carry.
+// spellings lists groups of keys that differ in only one respect, such as case. Each key is non-canonical in the other
+// respects too, so almost any run exposes a client that normalizes keys before sending them. The # is a placeholder for
+// the rest of the name. The keys avoid white space and control characters, which the driver protocol cannot carry.
 var spellings = [...][]string{
 	// Case. The long s is equal to s under case folding, although both are lower case.
 	{"/Jobs//./Café#/", "/jobs//./café#/", "/JOBS//./CAFÉ#/", "/Job\u017f//./Café#/"},
@@ -57,12 +57,11 @@ var spellings = [...][]string{
 	{"./Jobs//./Café#.", "./Jobs//./Café#", "./Jobs//Café#.", "/Jobs//./Café#.", "./Jobs//../Jobs/Café#."},
 	// Normal form: decomposed, composed, with a full-width J, and without the accent.
 	{"/Jobs//./Cafe\u0301#/", "/Jobs//./Caf\u00e9#/", "/\uff2aobs//./Caf\u00e9#/", "/Jobs//./Cafe#/"},
-	// The last byte, which is the second of a character.
+	// Keys that differ only in the second byte of their final character.
 	{"/Jobs//./#Café", "/Jobs//./#Cafè", "/Jobs//./#Cafê"},
 }
 
-// similarKeys sometimes draws keys that name different locks, although a client that tidies up names would take them
-// for the same.
+// similarKeys sometimes picks distinct keys that would collide if the client normalized them.
 func similarKeys(p *builder) {
 	drawn := p.chooseRarely("scenario.similar-keys", 1+len(spellings), oneIn(2))
 	if drawn == 0 {

@@ -7,22 +7,23 @@ import (
 	"ticketing/model/fault"
 )
 
-// Most runs draw the options of this module's client: with small tables and short timeouts, a short run reaches every
-// limit. But users get the defaults, so about three runs in ten have those.
+// Most runs randomize our client's options, because small tables and short timeouts let a short run reach every limit.
+// About three runs in ten use the defaults instead, since that is the configuration users get.
 
-// options returns the options that the core will have: those of p, with a default in place of each zero.
+// options returns the core's effective options: p.Core with zero values replaced by defaults.
 func (p *builder) options() demux.Options {
-	o, _ := p.Core.WithDefaults() // The error is about the addresses, which the cluster adds later.
+	o, _ := p.Core.WithDefaults() // Ignore the missing-addresses error; the cluster adds addresses later.
 	return o
 }
 
-// useDefaultOptions discards the options that the scenario has drawn. The default timeouts are longer than those, so it
-// also lets the faults last longer.
+// useDefaultOptions discards the randomly drawn client options. It also makes faults last longer, to match the longer
+// default timeouts.
 func useDefaultOptions(p *builder) {
-	// These three are no options for users, but the random identity that client.New gives every client.
+	// These three fields are not user options. They form the random identity that client.New gives every client.
 	p.Core = demux.Options{OwnerBase: p.Core.OwnerBase, First: p.Core.First, Jitter: 0x5eed}
 
-	// The limit of a dial takes about a minute of silence to grow to its default maximum, and no default takes longer.
+	// The dial timeout needs about a minute of silence to grow to its default maximum. All other default limits are
+	// reached within that time.
 	burst := max(p.Nemesis.Burst.Max, logUniform(p, "scenario.long-burst", 4*time.Second, 128*time.Second))
 	p.Nemesis.Burst = window(max(p.Nemesis.Burst.Min, burst/4), burst)
 	vary(p, "scenario.long-stall", &p.Net.StallMax, 8*time.Second, 64*time.Second)
@@ -33,8 +34,9 @@ func useDefaultOptions(p *builder) {
 	}
 }
 
-// stragglers holds a few replies back for long, while the others keep coming. Only that reaches ReplyStallMax. So the
-// callers spread their work over a minute or so, at about two acquires a second for each client.
+// stragglers delays a few replies for a long time while others keep arriving, which is the only way to reach
+// ReplyStallMax. To keep replies flowing, callers spread their work over about a minute, at roughly two acquires per
+// second per client.
 func stragglers(p *builder) {
 	mostlyAlone(p)
 	p.Rates[fault.HoldReply] = oneIn(64)
@@ -45,18 +47,19 @@ func stragglers(p *builder) {
 	p.Workload.Think = window(0, time.Duration(min(p.Callers, 64))*time.Second)
 }
 
-// completeOptions sets the options that depend on what else the scenario has drawn. It leaves a zero, which stands for
-// the default, as it is.
+// completeOptions sets the options that depend on other scenario parameters. It leaves zero values unchanged, because
+// they select the defaults.
 func completeOptions(p *builder) {
 	o := &p.Core
 
-	// A dial with its handshake takes up to five messages and a commit, and the client's clock may run fast.
+	// Dialing and completing the handshake takes up to five messages and a commit, and the client's clock may run fast.
 	if o.DialTimeout != 0 {
 		o.DialTimeout = max(o.DialTimeout, 8*p.Net.DelayMax+2*p.Server.Work.Max)
 	}
 
-	// The default bounds of these two limits would outlast most bursts, and so never be reached. A leader that is slow
-	// to admit clients outlasts them too, and needs a limit that can double several times.
+	// Lower the caps on the dial and reply-stall timeouts, because most fault bursts are too short to reach the
+	// defaults. Slow admission by the leader persists beyond the bursts and needs a dial timeout that can double
+	// several times.
 	growth := time.Duration(3)
 	if p.Rates[fault.SlowAdmission] > 0 {
 		growth = 16
@@ -64,15 +67,15 @@ func completeOptions(p *builder) {
 	o.DialTimeoutMax = min(growth*o.DialTimeout, time.Hour)
 	o.ReplyStallMax = min(2*o.ReplyStall, time.Hour)
 
-	// Each heartbeat takes several steps, so a wait has only a few.
+	// Limit the number of heartbeats per wait, because each one takes several steps.
 	if o.Heartbeat != 0 {
 		o.Heartbeat = max(o.Heartbeat, min(time.Duration(p.Workload.WaitsMax)*ms/16, time.Hour))
 	}
 }
 
-// slowAdmission draws how long the leader takes to admit a client, up to what that client declares. If that is
-// more than its first limit for a dial, it gets in only if the limit keeps growing, whatever the other nodes tell it
-// between two dials to the leader. So those are often broken.
+// slowAdmission draws how long the leader takes to admit a client, up to the client's declared SlowLeader bound. If the
+// delay exceeds the initial dial timeout, the client can connect only by growing that timeout, no matter how other
+// nodes respond between its attempts. To test this, slowAdmission often breaks the other nodes.
 func slowAdmission(p *builder) {
 	longest := p.adapter.Traits(&p.Core).WithDefaults().SlowLeader
 	p.Server.Admission = longest / logUniform[time.Duration](p, "scenario.admission", 1, 8)

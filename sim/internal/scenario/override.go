@@ -6,7 +6,7 @@ import (
 	"ticketing/model/fault"
 )
 
-// overrideSizes applies the given sizes.
+// overrideSizes applies the user-specified sizes.
 func overrideSizes(p *builder) {
 	p.Nodes = cmp.Or(p.given.Nodes, p.Nodes)
 	p.Clients = cmp.Or(p.given.Clients, p.Clients)
@@ -18,7 +18,7 @@ func overrideSizes(p *builder) {
 	p.FirstCall = p.FirstCall && p.Clients*p.Callers == 1 // another caller may take the lock first
 }
 
-// overrideBounds applies the given number of calls, and replaces every budget that the scope has set.
+// overrideBounds applies the user-specified call count and fault budget, replacing every budget the scope set.
 func overrideBounds(p *builder) {
 	p.Callers = cmp.Or(p.given.Calls, p.Callers)
 	if p.given.FaultBudget == 0 {
@@ -34,7 +34,7 @@ func overrideBounds(p *builder) {
 			continue
 		}
 		p.Budgets[f] = uint8(n)
-		if n == 0 { // as a budget, zero would mean unlimited
+		if n == 0 { // A zero budget means unlimited, so disable the fault instead.
 			p.Rates[f] = 0
 		}
 	}

@@ -8,33 +8,34 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// Scopes lists the configurations that are small enough for model checking (package explore), which uses their minimal
-// draws. The workload is finite, and faults are limited by budgets instead of a deadline.
+// Scopes lists the configurations that are small enough for model checking. Package explore builds them with every
+// scenario draw at its minimum. The workload is finite, and faults are limited by budgets rather than a deadline.
 //
-// Every event happens as early as its order allows, and the minimum latency is zero. Messages can therefore arrive in
-// every order without time advancing. Time only jumps to the next instant at which something becomes possible.
+// Every event happens as early as the chosen ordering allows, and the minimum latency is zero, so messages can arrive
+// in any order without time advancing. Time advances only by jumping to the next instant at which an event becomes
+// possible.
 var Scopes = [...]Scenario{
 	{Name: "queue", draw: queue,
 		Goal:  Goal{queued, busy, released, granted},
-		About: "Three callers want one key: they hold it, queue, time out, cancel, or are refused as Busy."},
+		About: "Three callers compete for one key: they hold it, queue, time out, cancel, or are refused as Busy."},
 	{Name: "waiters", draw: waiters,
 		Goal:  Goal{queued, queued, timedOut, granted},
 		About: "Two waiters with different waits queue behind a holder, so the later one can time out first."},
 	{Name: "lease-expiry", draw: leaseExpiry,
 		Goal:  Goal{expired, granted},
-		About: "A lease expires while another client waits, its holder releases early or late; a connection reset."},
+		About: "A lease expires while another client waits; the holder releases early or late; one connection reset."},
 	{Name: "close", draw: closeAnyTime,
 		Goal:  Goal{queued, closeCalled, indeterminate, closed},
-		About: "A client with a holder and a waiter is closed at any moment, once or twice; a connection reset."},
+		About: "A client with a holder and a waiter is closed at any moment, once or twice; one connection reset."},
 	{Name: "partial-write", draw: partialWrite,
 		Goal:  Goal{unsent, steppedDown, dialed, granted},
 		About: "A write of two acquires is cut short or fails, and the leader changes once."},
 	{Name: "handshake", draw: handshake,
 		Goal:  Goal{strikes(fault.BadChallenge), dialed, granted},
-		About: "A challenge that is late, missing or malformed, a refused secret, and a node that does not lead."},
+		About: "A late, missing or malformed challenge, a rejected secret, and a node that is not the leader."},
 	{Name: "orphan", draw: orphan,
 		Goal:  Goal{queued, indeterminate, orphanReleased},
-		About: "A queued acquire is granted after its caller's deadline, and the release of that grant meets a reset."},
+		About: "A queued acquire is granted after its caller's deadline, and a reset interrupts the release."},
 	{Name: "forged-reply", draw: forgedReply,
 		Goal:  Goal{forged, granted},
 		About: "Two acquires, and one forged or lost reply."},
@@ -49,10 +50,10 @@ var Scopes = [...]Scenario{
 		About: "Requests for two keys that commit in any order, and replies that overtake each other afterwards."},
 	{Name: "overdue", draw: overdue,
 		Goal:  Goal{strikes(fault.HoldReply), indeterminate, orphanReleased},
-		About: "Replies that come in time, overdue or too late, while a waiter's connection gets a heartbeat."},
+		About: "Replies that are on time, overdue or too late, with a heartbeat on a waiter's connection."},
 	{Name: "leader-change", Large: true, draw: leaderChange,
 		Goal:  Goal{granted, steppedDown, granted},
-		About: "Two clients want one key and may cancel, and the leader changes once."},
+		About: "Two clients compete for one key and may cancel, and the leader changes once."},
 	{Name: "late-grant", Large: true, draw: lateGrant,
 		Goal:  Goal{strikes(fault.Unsolicited), orphanReleased, granted},
 		About: "A late or unsolicited grant, callers that cancel, and the release lane."},
@@ -70,13 +71,13 @@ var Scopes = [...]Scenario{
 		About: "Deadlines that pass at any stage, a wait that ends together with a lease, and a connection reset."},
 	{Name: "reconnects", draw: reconnects,
 		Goal:  Goal{strikes(fault.Reset), resentInVain, granted},
-		About: "One caller, a faulty handshake, and enough resets to use up the tries of a release."},
+		About: "One caller, a faulty handshake, and enough resets to exhaust a release's attempts."},
 	{Name: "leader-changes", Large: true, draw: leaderChanges,
 		Goal:  Goal{steppedDown, steppedDown, granted},
-		About: "Two clients want one key; two leader changes and a reset."},
+		About: "Two clients compete for one key; two leader changes and a reset."},
 }
 
-// IsScope reports whether name is that of one of the Scopes.
+// IsScope reports whether name identifies one of the Scopes.
 func IsScope(name string) bool {
 	return slices.ContainsFunc(Scopes[:], func(s Scenario) bool { return s.Name == name })
 }
@@ -102,7 +103,8 @@ func bounded(p *builder, callers int) {
 	p.Core.MaxHeld = 4
 	p.Core.MaxClosing = 1
 	p.Core.ConnectTimeout = time.Second
-	// Each distinct delay multiplies the states. This one leaves a request time for three dials.
+	// Use a single back-off, because each distinct delay multiplies the state space. 400 ms allows three dials per
+	// request.
 	p.Core.Backoff = equalBackoffs(400*ms, 400*ms)
 
 	p.Workload.Think = window(0, 10*ms)
@@ -116,13 +118,13 @@ func bounded(p *builder, callers int) {
 	p.Nemesis.Every = window(0, 20*ms)
 	p.Server.Election = window(0, 20*ms)
 	p.Nemesis.Restart = window(0, 20*ms)
-	// Leases and waits that end within this lag of each other end in every order.
+	// Leases and waits that expire within this lag of each other are explored in every order.
 	p.Server.TimerLag = 16 * ms
-	p.Server.QueueMax = 16 // the checker allows for that lag once per waiter
+	p.Server.QueueMax = 16 // kept small because the checker allows one TimerLag per waiter
 }
 
-// quickRedial makes the dial after a redirect or a cancellation fall within the windows of the callers and the nemesis,
-// so that they can disturb the second connection too.
+// quickRedial shortens the back-off after a redirect or cancellation. The client then reconnects while the callers and
+// the nemesis are still active, so they can disturb the second connection too.
 func quickRedial(p *builder) {
 	p.Core.Backoff.Moved = backoff(10, 1000)
 	p.Core.Backoff.Own = backoff(10, 1000)
@@ -228,10 +230,10 @@ func overtaking(p *builder) {
 
 func overdue(p *builder) {
 	bounded(p, 2)
-	p.Core.Heartbeat = 200 * ms // with the grace, within a wait
+	p.Core.Heartbeat = 200 * ms // the heartbeat and its grace period fit within one wait
 	p.Workload.Hold = window(0, 1200*ms)
 	p.Rates[fault.HoldReply] = enabled
-	p.Server.HoldReply = window(0, 3*time.Second) // outlasts a wait, the grace and ReplyStall
+	p.Server.HoldReply = window(0, 3*time.Second) // outlasts a wait, the grace period and ReplyStall
 }
 
 func oneConnection(p *builder) {
@@ -239,7 +241,7 @@ func oneConnection(p *builder) {
 	p.Rates[fault.Cancel] = enabled
 	p.Net.Cuts = 31 // every byte of a write with two acquires, and a sample of the longer handshake
 
-	// A blocked write ends at the deadline of its request, or stalls if it is the handshake.
+	// A blocked request write hits the request's deadline first, while a blocked handshake write hits WriteStall.
 	p.Core.WriteStall = 1750 * ms
 	p.Core.ConnectTimeout = 2 * time.Second
 	p.Core.Backoff = equalBackoffs(800*ms, 800*ms)
@@ -257,7 +259,7 @@ func leaderChange(p *builder) {
 
 func leaderChanges(p *builder) {
 	leaderChange(p)
-	p.Rates[fault.Cancel] = 0                      // it would quadruple the states, and leader-change has it
+	p.Rates[fault.Cancel] = 0                      // would quadruple the state space; covered by leader-change
 	p.Core.Backoff = equalBackoffs(600*ms, 600*ms) // two dials per request
 	p.Nemesis.Budget = 2
 	once(p, fault.Reset)

@@ -17,7 +17,7 @@ func defaults(p *builder) {
 	p.Rates = defaultRates
 	p.QuiescentIn = usualQuiescentIn
 	p.Net = network.Options{
-		Conns:    4, // spares for lingering connections; fit adds those that the clients need
+		Conns:    4, // spares for lingering connections; fit adds the clients' own connections
 		Cuts:     8,
 		DelayMax: 2 * ms,
 		StallMin: 200 * ms,
@@ -34,18 +34,18 @@ func defaults(p *builder) {
 			ProposalsMax: 1024, QueueMax: 256, QueueDies: true, QueueLost: true, LeaseRestarts: true,
 		},
 		Election:       window(ms, 400*ms),
-		ChallengeDelay: window(ms, 3*time.Second), // on both sides of the dial timeout
+		ChallengeDelay: window(ms, 3*time.Second), // can be shorter or longer than the dial timeout
 		Work:           window(0, ms),
 	}
 	p.Nemesis = cluster.NemesisParams{Restart: window(10*ms, 2*time.Second), Pause: window(10*ms, time.Second)}
 }
 
-// Most runs are short, so that a sweep tries many combinations of faults. The few long ones get most of its time: some
-// bugs need a history, such as a hundred reconnects, or many requests in flight.
+// Most runs are short, so that a sweep covers many fault combinations. A few long runs take most of the sweep's time,
+// because some bugs appear only after a hundred reconnects or with many requests in flight.
 const (
 	shortOpsMax = 64
 	longOneIn   = 22
-	doublings   = 8 // the most by which a long run is longer
+	doublings   = 8 // maximum number of times a long run's length is doubled
 )
 
 // sizes draws the size of the cluster and the length of the run.
@@ -105,10 +105,10 @@ func base(p *builder) {
 	n.Every = window(ms, logUniform(p, "scenario.every", 64*ms, 1024*ms))
 	vary(p, "scenario.pause-length", &n.Pause.Max, 100*ms, 6*time.Second)
 
-	// A run with few kinds of faults gets further than one with many.
+	// Sometimes enable only a few kinds of faults, which lets the run make more progress.
 	p.density = oneOf[uint16](p, "scenario.density", choice.ProbOne/2, choice.ProbOne/2, choice.ProbOne/8)
 
-	// Other clients always have the options that their users get.
+	// Only our client can be tuned. Other clients always run with their own options.
 	p.shipped = p.adapter.Tuned && p.rarely("scenario.default-options", 3)
 }
 
@@ -120,41 +120,41 @@ func swarm(p *builder) {
 	faultSizes(p)
 	deadlineLength(p)
 
-	// Forged replies end connections and taint histories, so most runs have an honest server. A fault that only comes
-	// after another is harmless there.
+	// Forged replies close connections and taint histories, so most runs use an honest server. Follow-up faults can
+	// stay enabled, because they never occur without their prerequisite.
 	forges := p.rarely("scenario.byzantine", 6)
 	drawRates(p, func(f fault.Fault) bool { return forges || !f.In(fault.Byzantine) || f.Row().After != fault.None })
 }
 
-// swarmOrBadFrames draws the scenario swarm. For a slow client, it devotes the short runs with a Byzantine server to
-// bad frames. The scenarios that build on swarm still combine such a server with the other faults.
+// swarmOrBadFrames draws the "swarm" scenario. For slow clients, short runs with a Byzantine server are dedicated to
+// invalid frames instead. Other scenarios built on swarm still combine a Byzantine server with the remaining faults.
 func swarmOrBadFrames(p *builder) {
 	swarm(p)
 	if !p.isSlow() || p.long || p.Rates[fault.Tamper] == 0 {
 		return
 	}
 
-	// A seed always confirms. A replay file that lacks the draw keeps its meaning.
+	// A seeded run always takes this branch. The draw exists so that replay files recorded without it behave as before.
 	if p.chooseRarely("scenario.bad-frames", 2, choice.ProbOne) == 1 {
 		badFrames(p)
 	}
 }
 
-// badFrameFaults lists the tamperings that test which frames a client's parser rejects (rule fatal).
+// badFrameFaults lists the faults that test whether a client's parser rejects invalid frames (rule fatal).
 var badFrameFaults = []fault.Fault{
 	fault.ByzantineUnknownOp, fault.ByzantineMalformed, fault.ByzantineOversized, fault.ByzantineOddFrame,
 	fault.ByzantineLongKey,
 }
 
-// badFrames fills a run with invalid frames, so that a slow client meets every kind within a few hundred seeds (mutants
-// plain-*-frame-*). There are dozens of kinds, and most other Byzantine runs deliver none.
+// badFrames fills a run with invalid frames, so that a slow client sees every kind within a few hundred seeds (mutants
+// plain-*-frame-*). There are dozens of kinds, and most other Byzantine runs deliver none of them.
 func badFrames(p *builder) {
-	p.Rates = defaultRates // Other faults would fail most calls before their replies.
+	p.Rates = defaultRates // Other faults would make most calls fail before a reply arrives.
 	p.Rates[fault.Tamper] = oneIn(2)
 	p.Rates[fault.Split] = oneIn(8)
 	p.Server.NearMisses = true // enables ByzantineLongKey and ByzantineCorrupt
 
-	// Some runs keep the other tamperings, which would otherwise become rarer in the mix.
+	// Keep the other Tamper variants in some runs, or they would become rarer in the mix.
 	if !p.rarely("scenario.all-tamperings", 4) {
 		turnOff(p, fault.Tamper.Variants()...)
 		for _, f := range badFrameFaults {
@@ -162,11 +162,11 @@ func badFrames(p *builder) {
 		}
 	}
 
-	// The reply to a second caller would supply the line feed that an oversized frame lacks.
+	// Use one caller, because a reply to a second caller would supply the line feed an oversized frame lacks.
 	p.Callers = 1
 	p.Ops, p.long = 4*shortOpsMax, true
 
-	// Only a grant ends the period between two bursts, so the grants that are lost must not block every lock.
+	// The next fault burst starts only after a grant, so use enough keys that lost grants cannot block every lock.
 	p.keys = max(p.keys, 16)
 	p.Nemesis.Burst = window(8*time.Second, 12*time.Second)
 	p.Nemesis.CalmMax = 1
@@ -199,7 +199,7 @@ func limits(p *builder) {
 	}
 }
 
-// faultSizes draws what the faults of a swarm need besides their rates.
+// faultSizes draws the swarm's fault parameters other than rates, such as stall lengths and buffer sizes.
 func faultSizes(p *builder) {
 	vary(p, "scenario.stall-length", &p.Net.StallMin, 25*ms, 8*time.Second)
 	if p.rarely("scenario.small-buffer", 8) {
@@ -213,18 +213,18 @@ func faultSizes(p *builder) {
 	p.Nemesis.Budget = logUniform(p, "scenario.turns", 2, 24)
 }
 
-// shrinkBuffer leaves the network room for only a few frames.
+// shrinkBuffer limits the network buffer to a few frames.
 func shrinkBuffer(p *builder) { p.Net.Buffer = 70 + 2*len(p.keyName(0)) }
 
-// deadlineLength draws how much time a call with a deadline has. A caller that leaves at its deadline is the only way
-// for a correct server to fill the lane.
+// deadlineLength draws the timeout for calls that have a deadline. With a correct server, the release lane fills only
+// when callers give up at their deadlines.
 func deadlineLength(p *builder) {
 	w := &p.Workload
 	wait := time.Duration(w.WaitsMax) * ms
 	trips := p.Net.DelayMax / 2 * logUniform[time.Duration](p, "scenario.deadline-in", 2, 16)
 	w.Deadline = oneOf(p, "scenario.deadline-at", trips, trips, trips, wait/2, wait/2, 1000*wait, 1, -time.Second)
 
-	// Some callers want to wait until their deadline, and so ask for a wait of a minute up to the maximum.
+	// Model callers that rely on their deadline alone by requesting a very long wait, from a minute up to the maximum.
 	if p.rarely("scenario.until-deadline", 4) {
 		w.Deadline = logUniform(p, "scenario.until-deadline-in", 125*ms, 32*time.Second)
 		w.WaitWithDeadline = logUniform[uint32](p, "scenario.until-deadline-wait", millisMax>>10, millisMax)

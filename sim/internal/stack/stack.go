@@ -1,5 +1,5 @@
-// Package stack turns Go stack dumps into the evidence of a panic, a crash or a hang. A stack never decides who is to
-// blame: the cluster knows whether it was inside a client.
+// Package stack parses Go stack dumps for panic, crash and hang reports. Stacks are never used to assign blame, because
+// the cluster already tracks whether client code was running.
 package stack
 
 import (
@@ -11,16 +11,16 @@ import (
 	"strings"
 )
 
-// framesMax is the number of frames that are evidence.
+// framesMax is the maximum number of frames to report.
 const framesMax = 8
 
-// A Frame is a place in a function.
+// A Frame is one entry in a stack trace.
 type Frame struct{ Function, File, Line string }
 
 var frame = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(.*):(\d+)`)
 
-// Top returns up to eight of the innermost distinct frames of the first goroutine in dump. It leaves out those of the
-// Go runtime and its system calls and, if the goroutine is panicking, those that handle the panic.
+// Top returns up to eight distinct frames from the first goroutine in dump, innermost first. It skips runtime and
+// system call frames and, if the goroutine is panicking, the panic handlers.
 func Top(dump string) (frames []Frame) {
 	_, dump, _ = strings.Cut("\n"+dump, "\ngoroutine ")
 	dump, _, _ = strings.Cut(dump, "\n\n")
@@ -39,11 +39,11 @@ func Top(dump string) (frames []Frame) {
 
 var inRuntime = regexp.MustCompile(`^(panic$|runtime\.|internal/|syscall\.|os\.)`)
 
-// OfPanic returns the [Top] of the panic that the calling goroutine is recovering from. There is at least one frame.
+// OfPanic returns the [Top] frames of the panic the calling goroutine is recovering from. The result is never empty.
 func OfPanic() []Frame { return Top(string(debug.Stack())) }
 
-// Lines describes each frame in a line. It omits the directory of the file, which depends on the machine, and which the
-// package of the function implies.
+// Lines formats each frame as one line. It omits the file's directory, which varies between machines and is implied by
+// the function's package.
 func Lines(frames []Frame) (lines []string) {
 	for _, f := range frames {
 		lines = append(lines, fmt.Sprintf("at %s, %s:%s", f.Function, path.Base(f.File), f.Line))

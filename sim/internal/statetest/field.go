@@ -7,16 +7,17 @@ import (
 	"strings"
 )
 
-// A field is a path from the root of the state. A type that is used in two places has separate fields in each.
+// A field is a part of the state, identified by its path from the root. A type used in two places is tracked separately
+// in each.
 type field struct {
 	path  string
 	parts []*field // nil for a leaf
-	mark  *mark    // its own, or that of an enclosing field
+	mark  *mark    // the field's own mark, or one inherited from an enclosing field
 
-	partial *mark // a mark that applies to some of its parts only
+	partial *mark // a mark that applies to only some subfields
 
-	// What the trials of a leaf have shown.
-	trials, sample          int // their number, and the sample of the latest
+	// Trial results, for leaf fields only.
+	trials, sample          int // number of trials, and the sample used in the latest trial
 	copied, encoded, shared bool
 }
 
@@ -26,7 +27,7 @@ type mark struct {
 	only           []string
 }
 
-// A demand is what a reason still requires of a field.
+// A requirement lists the conditions a marked field must still meet, depending on the mark's reason.
 type demand struct{ copied, unshared, detail bool }
 
 var demands = map[string]demand{
@@ -39,7 +40,7 @@ var demands = map[string]demand{
 	"neutral": {copied: true, unshared: true, detail: true},
 }
 
-// element returns part i of f, which it adds if it is the next one.
+// element returns f.parts[i], appending a new part if i == len(f.parts).
 func (f *field) element(i int, suffix string) *field {
 	if i == len(f.parts) {
 		f.parts = append(f.parts, &field{path: f.path + suffix, mark: f.mark, partial: f.partial})
@@ -68,7 +69,7 @@ func (a *Audit) declare(f *field, t reflect.Type) {
 	}
 }
 
-// markOf returns the mark of the field s of t, or nil.
+// markOf returns the mark on field s of struct t, or nil if there is none.
 func (a *Audit) markOf(t reflect.Type, s reflect.StructField) *mark {
 	name := t.String() + "." + s.Name
 	if tag, ok := s.Tag.Lookup("state"); ok && a.marks[name] == nil {
@@ -78,7 +79,7 @@ func (a *Audit) markOf(t reflect.Type, s reflect.StructField) *mark {
 	return a.marks[name]
 }
 
-// leaves appends the fields without parts that f consists of.
+// leaves appends all leaf fields under f to dst.
 func (f *field) leaves(dst []*field) []*field {
 	if f.parts == nil {
 		return append(dst, f)
@@ -89,8 +90,8 @@ func (f *field) leaves(dst []*field) []*field {
 	return dst
 }
 
-// Problems returns a sorted line for each field that the samples did not show to be covered, and for each mark that is
-// malformed or stale.
+// Problems returns a sorted list of messages: one for each field the samples did not show to be properly copied and
+// encoded, and one for each malformed or stale mark.
 func (a *Audit) Problems() []string {
 	var lines []string
 	needed := map[*mark]bool{}
@@ -113,7 +114,7 @@ func (a *Audit) Problems() []string {
 	return lines
 }
 
-// problem says what is wrong with the leaf f, if anything.
+// problem describes what is wrong with the leaf field f, or returns "" if nothing is.
 func (f *field) problem() string {
 	d, reason := demand{copied: true, unshared: true}, ""
 	if f.mark != nil {

@@ -1,9 +1,9 @@
-// Package statetest checks that CopyFrom and AppendState cover every field of a state. It walks sample states by
-// reflection, changes one value at a time, and watches the copy and the encoding. Package state describes the marks
-// that exempt a field.
+// Package statetest checks that a type's CopyFrom and AppendState methods cover all of its fields. It walks sample
+// states using reflection, changes one value at a time, and checks that the copy and the encoding change too. See
+// package state for the struct tags, called marks, that exempt a field.
 //
-// One sample in which a field changes the encoding is enough, because encodings leave out values that no longer matter.
-// A field that is encoded under too narrow a condition therefore passes.
+// A field only needs to affect the encoding in one sample, because encodings omit values that no longer matter. As a
+// result, the audit cannot detect a field that is encoded in some of the necessary cases but not all.
 package statetest
 
 import (
@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	elementsMax = 4  // elements of an array or slice that are changed
-	trialsMin   = 20 // changes of each field, even if the first shows all that is required of it
+	elementsMax = 4  // maximum number of elements to mutate per array or slice
+	trialsMin   = 20 // minimum number of mutations per field, even if the first one passes
 )
 
 // A State is a pointer to a struct that can be copied and encoded.
@@ -22,20 +22,20 @@ type State[S any] interface {
 	AppendState(dst []byte) []byte
 }
 
-// An Audit collects what samples show about each field.
+// An Audit accumulates per-field results across sample states.
 type Audit struct {
 	state, clone reflect.Value
 	copy         func()
 	encode       func(dst []byte) []byte
 
 	root    *field
-	marks   map[string]*mark // by the declaration of the marked field
+	marks   map[string]*mark // keyed by "type.field"
 	samples int
-	route   []int // leads from state to the value being visited; see child
-	lent    int   // slices on the route that visitElements has replaced
+	route   []int // index path from state to the value being visited; see child
+	lent    int   // number of slices on the route that visitElements temporarily replaced
 }
 
-// New returns an audit of state, which overwrites clone.
+// New returns an Audit for state. The audit uses clone as its copy destination and overwrites it.
 func New[S State[S]](state, clone S) *Audit {
 	return &Audit{
 		state:  reflect.ValueOf(state).Elem(),
@@ -47,8 +47,8 @@ func New[S State[S]](state, clone S) *Audit {
 	}
 }
 
-// Sample examines the current state, and leaves it as it was. Nothing else may use memory that the state refers to
-// in the meantime.
+// Sample examines the current state, mutating it temporarily. Nothing else may access memory reachable from the state
+// until Sample returns.
 func (a *Audit) Sample() {
 	a.samples++
 	a.visit(a.root, a.state)
@@ -86,7 +86,7 @@ func (a *Audit) visit(f *field, v reflect.Value) {
 }
 
 func (a *Audit) descend(f *field, parent reflect.Value, i int) {
-	// A marked field has nothing left to show but a stale mark, so a fraction of the samples will do.
+	// Marked fields are mainly checked for stale marks, so a fraction of the samples is enough.
 	if f.mark != nil && !a.thorough() {
 		return
 	}
@@ -95,9 +95,11 @@ func (a *Audit) descend(f *field, parent reflect.Value, i int) {
 	a.route = a.route[:len(a.route)-1]
 }
 
-// visitElements treats all elements as one field, except those of a pair, which code tends to handle one by one.
-// It lends an empty slice a zero element, because some are empty between the steps of every correct run.
-// It does the same for scratch space, which may point into another field.
+// visitElements visits the elements of an array or slice, treating them all as one field. The elements of a two-element
+// array are tracked separately, because code tends to handle them individually.
+//
+// An empty slice is temporarily replaced with a one-element slice, because some slices are always empty between steps.
+// Scratch slices are also replaced, because they may alias another field.
 func (a *Audit) visitElements(f *field, v reflect.Value) {
 	if v.Kind() == reflect.Array && v.Len() == 2 {
 		a.descend(f.element(0, "[0]"), v, 0)
@@ -118,7 +120,7 @@ func (a *Audit) visitElements(f *field, v reflect.Value) {
 	}
 }
 
-// examine tries other values for v, unless enough is known about f.
+// examine tries alternative values for v, unless f has already been tested enough.
 func (a *Audit) examine(f *field, v reflect.Value) {
 	if f.trials >= trialsMin && f.copied && (f.encoded || f.mark != nil && f.sample == a.samples) {
 		return
@@ -134,7 +136,7 @@ func (a *Audit) examine(f *field, v reflect.Value) {
 	}
 }
 
-// changesEncoding reports whether the encoding is different while v is other.
+// changesEncoding reports whether setting v to other changes the encoding.
 func (a *Audit) changesEncoding(v, other reflect.Value) bool {
 	defer ignorePanic()
 	defer v.Set(snapshot(v))
@@ -143,7 +145,8 @@ func (a *Audit) changesEncoding(v, other reflect.Value) bool {
 	return !bytes.Equal(before, a.encode(make([]byte, 0, len(before))))
 }
 
-// changesCopy reports whether the clone follows v to other and back, and whether it has v at the same address.
+// changesCopy sets v to other and back, copying the state each time. It reports whether the clone picked up both
+// changes and whether the clone shares v's memory.
 func (a *Audit) changesCopy(v, other reflect.Value) (copied, shared bool) {
 	defer ignorePanic()
 	old := snapshot(v)
@@ -164,5 +167,5 @@ func (a *Audit) changesCopy(v, other reflect.Value) (copied, shared bool) {
 	return true, twin.UnsafeAddr() == v.UnsafeAddr()
 }
 
-// ignorePanic ends a trial that has made the state inconsistent. Such a trial shows nothing. It must be deferred.
+// ignorePanic discards a trial that panics because its mutation made the state inconsistent. It must be deferred.
 func ignorePanic() { _ = recover() }

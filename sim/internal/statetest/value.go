@@ -9,7 +9,8 @@ import (
 
 var bufferType = reflect.TypeFor[bytes.Buffer]()
 
-// child returns field or element i of v, what v points to, or the contents of a buffer. Unexported fields can be set.
+// child returns v's i'th field or element, the value v points to, or a buffer's contents, depending on v's type. The
+// result is settable even for an unexported field.
 func child(v reflect.Value, i int) reflect.Value {
 	switch {
 	case v.Type() == bufferType:
@@ -30,13 +31,13 @@ func snapshot(v reflect.Value) reflect.Value {
 	return s
 }
 
-// same is ==, except that it tells functions apart by their address, and maps by their content.
+// same is like ==, but compares functions by address and maps by content.
 func same(v, w reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Func:
 		return v.Pointer() == w.Pointer()
 	case reflect.Map:
-		return fmt.Sprint(v) == fmt.Sprint(w) // unlike DeepEqual, it takes nil for empty
+		return fmt.Sprint(v) == fmt.Sprint(w) // unlike DeepEqual, this treats nil and empty maps as equal
 	}
 	return v.Equal(w)
 }
@@ -70,6 +71,7 @@ func alternatives(v reflect.Value) []reflect.Value {
 	return append(all, other)
 }
 
-// flip returns the bits to invert in an integer. The high one moves a time into the future, and an index out of range:
-// a nearby index could close a linked list into a cycle, whose encoding would never end.
+// flip returns a mask of the bits to invert in an integer of type t. The high bit pushes times into the future and
+// indexes out of range. An in-range index could create a cycle in a linked list, which would make the encoder loop
+// forever.
 func flip(t reflect.Type) int64 { return 1<<(t.Bits()-2) | 1 }

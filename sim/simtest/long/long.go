@@ -1,4 +1,4 @@
-// Package long keeps slow repetition out of a plain go test. With TICKETING_LONG=1, tests run in their long form.
+// Package long keeps slow tests out of a plain go test. Set TICKETING_LONG=1 to enable long mode, which runs them.
 package long
 
 import (
@@ -6,14 +6,14 @@ import (
 	"testing"
 )
 
-// Env is the environment variable that selects the long form.
+// Env is the environment variable that enables long mode.
 const Env = "TICKETING_LONG"
 
-// On reports whether tests run in their long form. It reads the variable each time, since the cache of go test notices
-// only what is read during a test.
+// On reports whether long mode is enabled. It reads the environment on every call, because the test cache tracks only
+// variables read while a test is running.
 func On() bool { return os.Getenv(Env) == "1" }
 
-// N returns many in the long form, and otherwise few.
+// N returns many in long mode and few otherwise.
 func N[T any](few, many T) T {
 	if On() {
 		return many
@@ -21,7 +21,7 @@ func N[T any](few, many T) T {
 	return few
 }
 
-// Only skips a test, except in the long form.
+// Only skips the test unless long mode is enabled.
 func Only(t testing.TB) {
 	if !On() {
 		t.Skip("slow: set " + Env + "=1")
