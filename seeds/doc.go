@@ -1,18 +1,19 @@
-// Package seeds is the regression corpus: replay files of bugs that have been fixed, and of rare interleavings. Its
-// test runs each with the client that it names, from the root of the module. Every file must pass.
+// Package seeds is the regression corpus. It contains replay files for fixed bugs and rare interleavings. The package's
+// test replays each file from the module root, using the client named in the file. Every file must pass.
 //
-// The file of a guest makes every run of the test compile that client. Once its bug is fixed, move it to the folder
-// slow, which only the long form of the tests runs (package long).
+// To add a file, see "When a seed fails" in .github/CONTRIBUTING.md.
 //
-// To add one, see "When a seed fails" in .github/CONTRIBUTING.md.
+// A file recorded with a WebAssembly guest slows the test down, because the guest is compiled on every run. Once the
+// bug is fixed, move the file to the "slow" directory, which is tested only in long mode (see package long).
 //
-// A file can also have an entry in goals_test.go with its coverage goal: the probes or the pattern of events that its
-// run must keep reaching. When the simulator comes to draw differently, this command searches for each lost goal again.
-// It replaces no file that fails, and none without such an entry:
+// A file can also have a coverage goal in goals_test.go: a set of probes or a pattern of events that its run must
+// reach. If a change to the simulator's random draws makes files miss their goals, search for replacements with:
 //
 //	.ci/regenerate
 //
-// A change to the client can also lead a run away from its goal. The test then looks for it in similar runs, and fails
-// only if none has it. In that case compare ticketsim run FILE --trace before and after the change: the client may have
-// a bug that no check sees. If the new behavior is right, rewrite the goal or delete it.
+// The command never replaces a file that fails or has no goal.
+//
+// A client change can also make a run miss its goal. The test then tries similar runs and fails only if none of them
+// reaches the goal. If that happens, compare the output of "ticketsim run FILE --trace" before and after the change,
+// because the client may have a bug that no check detects. If the new behavior is correct, update or delete the goal.
 package seeds

@@ -10,7 +10,7 @@ import (
 	"ticketing/sim"
 )
 
-// A goal is the coverage goal of a replay file: the executable form of its comment.
+// A goal is a replay file's coverage goal. It checks in code what the file's comment describes.
 type goal struct {
 	probes []string          // coverage probes that the run must hit
 	shows  func(r *run) bool // a condition on the trace; nil if the probes suffice
@@ -50,14 +50,14 @@ var goals = map[string]goal{
 	"two-releases-in-one-write.replay":         {shows: earlyReplyGoesToCaller},
 }
 
-// A run is what goals can observe of a simulation.
+// A run holds the simulation data that goals can inspect.
 type run struct {
 	events
 	options demux.Options
-	drifts  bool // the clocks of clients may drift
+	drifts  bool // client clocks may drift
 }
 
-// newCore is demux.New, and notes the options that the run has drawn.
+// newCore wraps demux.New and records the options drawn for the run.
 func (r *run) newCore(o demux.Options) (demux.Core, error) {
 	r.options = o
 	return demux.New(o)
@@ -107,7 +107,7 @@ func (r *run) releasedTwice(f func(e event, rest events) bool) bool {
 	})
 }
 
-// grantedTwice reports whether f holds for a token that a second caller is granted.
+// grantedTwice reports whether f holds for any token that is also granted to a second caller.
 func (r *run) grantedTwice(f func(e event, rest events) bool) bool {
 	return r.some(event{outcome: trace.Granted}, func(e event, rest events) bool {
 		return rest.some(event{outcome: trace.Granted, token: e.token}, func(second event, rest events) bool {
@@ -217,8 +217,8 @@ func secondReleaseFindsNoSlot(r *run) bool {
 	})
 }
 
-// overflows returns the condition that a node writes a reply of the given type and a reply to a release, and at once
-// loses both although no other fault is injected.
+// overflows returns a condition that holds if a node writes a reply of the given type plus a release reply, and both
+// are immediately lost without any other fault being injected.
 func overflows(first wire.Op) func(*run) bool {
 	return func(r *run) bool {
 		return r.some(event{kind: trace.ReplyWritten, frame: first}, func(e event, rest events) bool {

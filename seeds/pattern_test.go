@@ -38,10 +38,10 @@ func is[T comparable](pattern, value T) bool {
 	return pattern == zero || pattern == value
 }
 
-// events is a trace, or a part of one.
+// events is a full or partial trace.
 type events []event
 
-// add appends e, unless it concerns a leader check, or any client but the first incarnation of client 0.
+// add appends e if it concerns the first incarnation of client 0 and is not part of a leader check.
 func (t *events) add(e *trace.Event) {
 	if e.LeaderCheck || e.Client > 0 || e.Incarnation > 0 {
 		return

@@ -15,9 +15,9 @@ import (
 
 var update = flag.Bool("update", false, "search again for each goal that its file no longer reaches")
 
-// Limits of a search.
+// Search limits.
 const (
-	nearbyRuns  = 10_000    // for a file that stays as it is
+	nearbyRuns  = 10_000    // when the file is not being updated
 	updateRuns  = 1_000_000 // with -update
 	searchSteps = 400
 )
@@ -34,7 +34,7 @@ func newObserver() *observer {
 	return o
 }
 
-// check returns an error unless the latest run has shown want.
+// check returns an error unless the latest run reached the goal want.
 func (o *observer) check(want goal) error {
 	hits := o.runner.TakeProbes()
 	for _, probe := range want.probes {
@@ -48,7 +48,7 @@ func (o *observer) check(want goal) error {
 	return nil
 }
 
-// show replays f and records it again. lost is nil if the run passes and shows want, even if it has diverged from f.
+// show replays and re-records f. The lost error is nil if the run passes and reaches want, even if it diverges from f.
 func (o *observer) show(f *replay.File, want goal) (again *replay.File, diverged bool, lost error) {
 	o.run = run{}
 	again, res, err := f.Replay(o.runner, o.config())
@@ -58,8 +58,8 @@ func (o *observer) show(f *replay.File, want goal) (again *replay.File, diverged
 	return again, err != nil, o.check(want)
 }
 
-// search returns a short run that shows want and passes, or nil if so many runs have none. Most runs keep most of the
-// scenario draws of old, which have made the goal likely before, and some keep a part of its other draws too.
+// search returns a short passing run that reaches want, or nil if it finds none within its limit. Most candidates reuse
+// most of old's scenario draws, since they led to the goal before. Some also reuse part of its other draws.
 //
 // If a run fails along the way, search stops and returns that run instead.
 func (o *observer) search(old *replay.File, want goal, runs uint64) *replay.File {
@@ -93,7 +93,7 @@ func (o *observer) search(old *replay.File, want goal, runs uint64) *replay.File
 			continue
 		}
 
-		// The run may have been cut short. Its replay goes on to the end.
+		// The run may have been cut short, but its replay runs to completion.
 		found, _, lost := o.show(found, want)
 		if found.Fails() {
 			return found

@@ -23,13 +23,13 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// clients has the clients that are open. The core runs in a worker process, because its bug may be a crash or a hang.
+// clients caches the open clients. The core runs in a worker process, because a bug may make it crash or hang.
 var clients = map[sim.Spec]*adapter.Adapter{}
 
 func TestMain(m *testing.M) {
 	client := *core.Default
 	if !long.On() {
-		client.ShrinkSteps = 500_000 // Fewer fuzzed runs follow a file that passes.
+		client.ShrinkSteps = 500_000 // Limit the fuzzing that follows a passing file.
 	}
 	clients[sim.Spec{}] = sweep.Debuggable(sweep.Isolate(&client))
 	os.Exit(m.Run())
@@ -56,7 +56,7 @@ func TestCorpus(t *testing.T) {
 	}
 }
 
-// The files in the folder slow need a client that takes half a minute to compile.
+// Files in the "slow" directory need a client that takes half a minute to compile.
 func TestSlowCorpus(t *testing.T) {
 	long.Only(t)
 	t.Chdir("..")
@@ -82,7 +82,7 @@ func requirePass(t *testing.T, name string, file *replay.File) {
 	}
 }
 
-// regression runs a file as a test, and also returns what is wrong if it fails.
+// regression runs a file as a regression test and also returns the reason if it fails.
 func regression(name string, file *replay.File, client *adapter.Adapter) (r sweep.Replayed, problem string) {
 	s := sweep.NewSession(client)
 	defer s.Close()
@@ -95,11 +95,11 @@ func regression(name string, file *replay.File, client *adapter.Adapter) (r swee
 	return r, problem
 }
 
-// requireGoal checks that a file passes, and that it still leads to the goal that it is there for.
+// requireGoal checks that a file passes and still reaches its coverage goal.
 func requireGoal(t *testing.T, name string, file *replay.File, want goal) {
 	require.NotEmpty(t, file.Comment, "the file must say what it shows")
 	again, diverged, lost := newObserver().show(file, want)
-	if lost != nil || diverged { // Otherwise the run has passed as it was recorded, which needs no worker process.
+	if lost != nil || diverged { // A run that passed exactly as recorded needs no worker process.
 		requirePass(t, name, file)
 	}
 
@@ -151,7 +151,7 @@ func open(t *testing.T, s sim.Spec) *adapter.Adapter {
 		return clients[s]
 	}
 
-	// go test caches a result until something changes that the test has read. It cannot see what a compiler reads.
+	// go test invalidates a cached result only when a file the test read changes. It cannot see the compiler's inputs.
 	require.NoError(t, filepath.WalkDir(".", func(name string, _ fs.DirEntry, err error) error {
 		if name == ".git" {
 			return fs.SkipDir
@@ -184,6 +184,6 @@ func TestRegressionFailsUntilItsBugIsFixed(t *testing.T) {
 	require.Regexp(t, "(?s)^seeds/a.replay still fails.*violation of values: .* run seeds/a.replay$", problem(faulty))
 
 	fixed := *core.Default
-	fixed.ShrinkSteps = 10_000 // for few fuzzed runs
+	fixed.ShrinkSteps = 10_000 // keep fuzzing short
 	require.Empty(t, problem(&fixed))
 }
