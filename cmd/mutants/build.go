@@ -23,15 +23,16 @@ import (
 
 const noMutant = 0
 
-// A program is a build of the module with mutants compiled in: the worker and, on demand, guests and tests.
+// A program is a build of the module with mutants compiled in. The worker binary is built up front; WebAssembly guests
+// and test binaries are built on demand.
 type program struct {
 	module
 	dir   string   // holds the overlay and the binaries
-	calls sync.Map // see once
+	calls sync.Map // memoized calls, by key; see [program.once]
 }
 
-// build compiles the mutants into one worker in dir. A mutant's ID is its index in all, plus one. Those that do not
-// compile are left out, and have their err set.
+// build compiles the mutants into a single worker binary in dir, giving all[i] the ID i+1. If a mutant does not
+// compile, build sets its err field and omits it.
 func (m module) build(ctx context.Context, dir string, all []*mutant) (*program, error) {
 	for i, x := range all {
 		for _, c := range x.changes {
@@ -51,7 +52,7 @@ func (m module) build(ctx context.Context, dir string, all []*mutant) (*program,
 	}
 }
 
-// programOf returns the program that has x: p itself, or a new one if x replaces whole files.
+// programOf returns a program that contains x: either p or, if x replaces whole files, a separate build.
 func (p *program) programOf(ctx context.Context, x *mutant) (*program, error) {
 	if x.err != nil || x.files == nil {
 		return p, x.err
@@ -63,7 +64,7 @@ func (p *program) programOf(ctx context.Context, x *mutant) (*program, error) {
 	return separate, separate.buildWorker(ctx)
 }
 
-// compileSeparately returns a new program, without a worker, for a mutant that replaces whole files.
+// compileSeparately compiles a new program for a mutant that replaces whole files. It does not build the worker.
 func (p *program) compileSeparately(ctx context.Context, x *mutant) (*program, error) {
 	dir, err := os.MkdirTemp(p.dir, "separate")
 	if err != nil {
@@ -97,7 +98,7 @@ func (p *program) compile(ctx context.Context, files map[string]string) error {
 	if packages == nil {
 		return nil
 	}
-	// Unlike go build, this does not link main packages.
+	// "go list -export" compiles the packages but, unlike "go build", skips linking.
 	return p.goBuild(ctx, "list", append([]string{"-export", "-f={{/* print only errors */}}"}, packages...)...)
 }
 
@@ -105,8 +106,8 @@ func (p *program) buildWorker(ctx context.Context) error {
 	return p.goBuild(ctx, "build", "-o", p.worker(), "./"+packageDir+"/internal/worker")
 }
 
-// guest returns the WebAssembly file of a client with all mutants compiled in. The first call builds it, and loads it
-// so that the workers find its machine code in the cache.
+// guest returns the path of the client's WebAssembly binary, with all mutants compiled in. The first call builds the
+// binary and loads it once to warm the machine code cache for the workers.
 func (p *program) guest(ctx context.Context, client string) (file string, err error) {
 	file = p.guestFile(client)
 	return file, p.once(file, func() error {
@@ -177,7 +178,7 @@ func (p *program) mutatedFiles() map[string]string {
 // variantError matches a compiler message about a variant. See the line directives in source.render.
 var variantError = regexp.MustCompile(`(?m)\bmutant(\d+):\d+: (.*)$`)
 
-// dropInvalid removes the mutants that the compiler rejected, and reports whether there were any.
+// dropInvalid removes the mutants rejected by the compiler and reports whether there were any.
 func (p *program) dropInvalid(all []*mutant, compilerOutput string) bool {
 	matches := variantError.FindAllStringSubmatch(compilerOutput, -1)
 	for _, match := range matches {

@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// checkUpToDate returns an error with a line for each edit or patch that does not apply, and for each entry of
-// survivors.txt that names no mutant. It compiles nothing. patchDir may be empty.
+// checkUpToDate verifies, without compiling, that every edit and patch still applies and that every entry in
+// survivors.txt names an existing mutant. The error lists one problem per line. patchDir may be empty.
 func (m module) checkUpToDate(patchDir string) error {
 	builtIn, err := m.loadBuiltIn()
 	if err != nil {
@@ -39,7 +39,7 @@ func (m module) checkUpToDate(patchDir string) error {
 	}
 	for _, entry := range survivors {
 		if !exists[entry.name] {
-			stale = append(stale, entry.errorf("there is no such mutant"))
+			stale = append(stale, entry.errorf("no such mutant"))
 		}
 	}
 	if err := errors.Join(stale...); err != nil {
@@ -48,7 +48,7 @@ func (m module) checkUpToDate(patchDir string) error {
 	return nil
 }
 
-// checkCompiles returns an error that lists the selected mutants that do not compile.
+// checkCompiles compiles the selected mutants and returns an error listing any that fail.
 func (m module) checkCompiles(ctx context.Context, o *options, progress io.Writer) error {
 	var failures []error
 	fmt.Fprintln(progress, "compiling the mutants that share a build")
@@ -67,5 +67,5 @@ func (m module) checkCompiles(ctx context.Context, o *options, progress io.Write
 	if err != nil || failures == nil {
 		return err
 	}
-	return fmt.Errorf("these do not compile:\n%w", errors.Join(failures...))
+	return fmt.Errorf("these mutants do not compile:\n%w", errors.Join(failures...))
 }

@@ -14,7 +14,7 @@ import (
 type edit struct {
 	dir, decl string
 	old, new  string
-	origin    origin // its line with "@"
+	origin    origin // location of the edit's "@" line
 }
 
 func parseEdits(from origin, text string) (edits []edit, err error) {
@@ -25,14 +25,14 @@ func parseEdits(from origin, text string) (edits []edit, err error) {
 		case mark == '@' && len(words) == 2:
 			edits = append(edits, edit{dir: words[0], decl: words[1], origin: from})
 		case len(edits) == 0 || !strings.Contains("-+ ", string(mark)):
-			return nil, from.errorf(`%q is neither "@ PACKAGE DECLARATION" nor a line of an edit`, line)
+			return nil, from.errorf(`%q is neither "@ PACKAGE DECLARATION" nor a diff line`, line)
 		default:
 			edits[len(edits)-1].addLine(mark, rest)
 		}
 		from.line++
 	}
 	if edits == nil {
-		return nil, from.errorf("there is no edit")
+		return nil, from.errorf("mutant has no edits")
 	}
 	return edits, nil
 }
@@ -46,14 +46,14 @@ func (e *edit) addLine(mark byte, line string) {
 	}
 }
 
-// A replacement is an edit that has been located in a file.
+// A replacement is an edit resolved to a byte range in a file.
 type replacement struct {
 	span
 	text string
 }
 
-// applyEdits returns the new text of the files that the edits change, by path. Each edit refers to the original source.
-// The error has a line for each edit that does not apply.
+// applyEdits applies the edits in text and returns the contents of the changed files, keyed by path. All edits are
+// matched against the original source. The error lists each edit that does not apply.
 func (m module) applyEdits(from origin, text string) (map[string]string, error) {
 	edits, err := parseEdits(from, text)
 	if err != nil {
@@ -89,7 +89,7 @@ func (m module) applyEdits(from origin, text string) (map[string]string, error) 
 	return files, nil
 }
 
-// locate finds the old text of e.
+// locate returns the file and byte range containing e's old text.
 func (m module) locate(e edit) (*source, span, error) {
 	sources, err := m.sources(e.dir)
 	if err != nil {
@@ -111,7 +111,7 @@ func (m module) locate(e edit) (*source, span, error) {
 	return s, span{decl.start + found[0].start, decl.start + found[0].end}, nil
 }
 
-// findTokens returns the places in text that have the same tokens as pattern.
+// findTokens returns the spans of text whose Go tokens match pattern.
 func findTokens(text, pattern string) (found []span) {
 	have, at := tokenize(text)
 	want, _ := tokenize(pattern)
@@ -123,7 +123,7 @@ func findTokens(text, pattern string) (found []span) {
 	return found
 }
 
-// tokenize returns the Go tokens of text and their places. It leaves out comments and the ends of lines.
+// tokenize returns the Go tokens in text and their spans, omitting comments and newlines.
 func tokenize(text string) (tokens []string, at []span) {
 	var s scanner.Scanner
 	s.Init(token.NewFileSet().AddFile("", -1, len(text)), []byte(text), nil, 0)

@@ -48,7 +48,7 @@ func TestEditSurvivesRefactoring(t *testing.T) {
 
 func TestEditErrors(t *testing.T) {
 	for edits, want := range map[string]string{
-		"":                                   "there is no edit",
+		"":                                   "mutant has no edits",
 		"- a\n":                              `"- a\n" is neither`,
 		"@ p M.less\n* a\n":                  `"* a\n" is neither`,
 		"@ q M.less\n- a\n":                  ": open ",

@@ -27,13 +27,13 @@ var opposites = map[string]string{"true": "false", "false": "true", "min": "max"
 // A target is a package for which generic mutants are generated.
 type target struct {
 	dir      string
-	prefix   string   // prepended to function names; "*" matches no slash and therefore selects only the core
+	prefix   string   // prepended to function names; "*" does not match a slash, so it selects only the core
 	excluded []string // names of files and functions that are not mutated
 	client   string   // the client that runs this package
 }
 
-// The excluded parts of the core do not affect the protocol. They format text, count coverage probes, validate
-// arguments, or copy and encode states for model checking.
+// targets lists the packages to mutate. The excluded code does not affect the protocol: it formats text, counts
+// coverage probes, validates arguments, or copies and encodes state for the model checker.
 var targets = []target{
 	{dir: "client/demux", client: spec.Core, excluded: []string{
 		"core.go", "probes.go", "enum_string.go", "kind_string.go", "print.go", "sizes.go", "state.go",
@@ -43,8 +43,8 @@ var targets = []target{
 	{dir: "client", prefix: "client/", client: wasm.Full},
 }
 
-// generate returns the generic mutants of the functions whose names match one of the patterns. Some of them do
-// not compile.
+// generate returns generic mutants for every function whose name matches one of the patterns. The mutants are not
+// guaranteed to compile.
 func (m module) generate(patterns []string) (all []*mutant, err error) {
 	for _, t := range targets {
 		sources, err := m.sources(t.dir)
@@ -61,7 +61,7 @@ func (m module) generate(patterns []string) (all []*mutant, err error) {
 	return all, nil
 }
 
-// mutate returns the mutants of those functions in s whose names match one of the patterns.
+// mutate returns mutants for the functions in s whose names match one of the patterns.
 func (t target) mutate(s *source, patterns []string, skipped instrumentation) (all []*mutant) {
 	for _, f := range s.funcs {
 		ok := matchesAny(patterns, t.prefix+f.name())
@@ -95,7 +95,7 @@ func (s *source) mutate(f *function, skipped instrumentation) []*mutant {
 
 func (m *mutator) text(n ast.Node) string { return m.source.text[offset(n.Pos()):offset(n.End())] }
 
-// replace adds a mutant that has text in place of n.
+// replace adds a mutant that replaces n with text.
 func (m *mutator) replace(n ast.Node, text string) {
 	f := m.function
 	name := fmt.Sprintf("%s: %s -> %s", f.name(), abbreviate(m.text(n)), abbreviate(text))
@@ -197,10 +197,12 @@ func (m *mutator) statement(s ast.Stmt) {
 	}
 }
 
-// instrumentation is the set of the names of those functions that only hit coverage probes or panic.
+// instrumentation is a set of function names. These functions only hit coverage probes or panic, so neither they nor
+// calls to them are mutated.
 type instrumentation map[string]bool
 
-// instrumentationOf finds the instrumentation of a package by what its functions do, so that they can have any name.
+// instrumentationOf finds a package's instrumentation functions. It inspects function bodies instead of relying on a
+// naming convention.
 func instrumentationOf(sources []*source) instrumentation {
 	set := instrumentation{"Hit": true, "panic": true}
 	for size := 0; size < len(set); {
@@ -216,7 +218,7 @@ func instrumentationOf(sources []*source) instrumentation {
 	return set
 }
 
-// isAllOf reports whether f calls instrumentation, and otherwise only decides whether to.
+// coversFunc reports whether f calls instrumentation functions and has no other effects or results.
 func (set instrumentation) isAllOf(f *ast.FuncDecl) bool {
 	calls := false
 	for n := range ast.Preorder(f.Body) {

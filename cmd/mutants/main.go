@@ -1,23 +1,23 @@
-// Command mutants does mutation testing of this module: it injects bugs, one at a time, and checks that a sweep or go
-// test fails. The result shows how much a clean sweep is worth. It needs the go command, and a working directory inside
-// the module.
+// Command mutants runs mutation tests on this module. It injects one bug at a time and checks that a sweep or go test
+// catches it, which shows how far a passing sweep can be trusted. It requires the go command and must be run from
+// inside the module.
 //
-//	mutants                  the built-in mutants
-//	mutants --dir DIR        your own: each DIR/*.patch is the output of git diff, run in the module root
-//	mutants --generic        small generated changes to the client's syntax tree, such as a different operator
+//	mutants                  run the built-in mutants
+//	mutants --dir DIR        run your own: create each DIR/*.patch with git diff in the module root
+//	mutants --generic        generate small changes to the client's syntax tree, such as swapping an operator
 //
-// A mutant is swept first. If it survives, the tests of the packages that it changes are run. One that only changes
-// policy goes straight to the tests. A mutant that nothing kills must be listed, with a reason, in survivors.txt.
-// A guest runs about a hundred times slower than the core, so its mutants get a hundredth of --seeds.
+// Each mutant is first tested with a sweep. If it survives, the command runs the tests of the mutated packages. Mutants
+// that change only policy skip the sweep. A mutant that survives everything must be listed in survivors.txt with a
+// reason. WebAssembly guests are about 100 times slower than the core, so their mutants run only 1% of --seeds.
 //
 // All mutants are compiled into one binary with go build -overlay, so the source tree is never modified. Each mutated
-// function starts with a switch that calls the variant of the selected mutant (mutant schemata: Untch, Offutt and
-// Harrold, 1993). A mutant that changes more than function bodies needs a build of its own, which takes a few seconds.
+// function starts with a switch that dispatches to the selected mutant's variant (mutant schemata: Untch, Offutt and
+// Harrold, 1993). A mutant that changes code outside function bodies needs a separate build, which takes a few seconds.
 //
 // # Built-in mutants
 //
-// The txtar archives in builtin/rules are named after rules. Those in builtin/packages have the mutants that are about
-// no rule of a client. Each file of an archive is a mutant, with a header and one or more edits:
+// The txtar archives in builtin/rules group mutants by client rule. Those in builtin/packages group the remaining
+// mutants by package. Each file in an archive defines one mutant and consists of a header and one or more edits:
 //
 //	-- match-ignores-key --
 //	# A grant for one key completes an acquire of another key.
@@ -27,41 +27,40 @@
 //	- if r.key != string(reply.Key) {
 //	+ if r.key == "" {
 //
-// An edit names a package and one of its top-level declarations. The lines with "-" are the old text, those with "+"
-// the new text, and those that start with a space belong to both. The old text must occur exactly once in the
-// declaration, apart from white space and comments. Nothing else matters, so quote as little as possible, and never
-// a default value.
+// An edit starts with an "@" line naming a package and a top-level declaration. As in a diff, "-" marks old text, "+"
+// marks new text, and a space marks context. The old text must occur exactly once in the declaration, ignoring white
+// space and comments. An edit breaks whenever the code it quotes changes, so quote as little as possible and never
+// quote a default value.
 //
-// Before it compiles anything, every invocation checks all edits, selected or not. If any no longer apply, it lists
-// them with file and line, and stops. To run only this check, use --dry-run or go test ./cmd/mutants.
+// Before compiling, the command checks that every edit still applies, even in mutants that are not selected. If any are
+// stale, it prints their locations and exits. To run only this check, use --dry-run or go test ./cmd/mutants.
 //
 // # Headers
 //
-// The first line describes the bug. A patch may have a header too. These fields may follow:
+// The header, which is optional in a patch, starts with a one-line description of the bug. These fields may follow:
 //
 //   - label: what the mutant breaks; see below
 //   - rule: the IDs of the rules whose implementation the mutant changes
 //   - note: a remark, such as the reason for the label
 //   - like: reports of similar bugs in other projects
 //   - client: the client to sweep: core (the default), full, or ./package for another guest
-//   - scenario: the scenario to sweep instead of the default one
-//   - scope: the scope in which the model checker must kill the mutant, with --explore
-//   - checks: the checks with which a second search of that scope must kill it, such as linearizability
+//   - scenario: the scenario to sweep instead of the default
+//   - scope: the scope in which the model checker must kill the mutant under --explore
+//   - checks: checks that must also kill the mutant on their own in that scope, such as linearizability
 //   - tests: the packages whose tests must kill the mutant; no sweep is run
 //
-// A label follows from the text of the protocol, never from what the checks detect. It is the first that applies:
+// Choose the label by reading the protocol, not by observing what the checkers detect. Use the first that applies:
 //
-//   - other (the default): the bug is not about pairing replies with requests, but in a codec, the API, the I/O loop or
-//     the tool
-//   - rule ID: it breaks that basic rule, which binds every client
-//   - guarantee ID: it breaks that invariant, or the exact form that our core's policy gives it
-//   - policy: it changes only details that another client may decide differently
+//   - other (the default): the bug is in a codec, the API, the I/O loop or the tooling rather than in request matching
+//   - rule ID: the mutant breaks the given basic rule, which applies to every client
+//   - guarantee ID: the mutant breaks the given invariant, or the stricter version of it in our core's policy
+//   - policy: the mutant changes only behavior that the protocol leaves up to the client
 //
-// The label legal marks no bug, but a legal variant: a change that the contract allows. It must pass a sweep without
-// the policy, which guards the contract against false alarms. They are in builtin/rules/legal.txtar.
+// The label "legal" marks a change that the contract allows. These legal variants, defined in
+// builtin/rules/legal.txtar, guard against false alarms: each must pass a sweep with policy checks disabled.
 //
-// The exit status is 0 if all mutants end as they should, 1 if not, 2 for a bad argument or a mutant that cannot be
-// run, 3 if none is selected, and 130 after a signal.
+// The exit status is 0 if every mutant has the expected outcome, 1 if any does not, 2 if an argument is invalid or a
+// mutant cannot be run, 3 if no mutant is selected, and 130 after a signal.
 package main
 
 import (
@@ -83,7 +82,7 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// options select the mutants and bound the effort spent on each.
+// options holds the flags that select mutants and limit the effort spent on each.
 type options struct {
 	Dir     string   `xor:"source" placeholder:"DIR" help:"Read the mutants from DIR/*.patch, the output of git diff."`
 	Generic bool     `xor:"source" help:"Generate mutants of the core, or of package client with --only 'client/*'."`
@@ -95,11 +94,11 @@ type options struct {
 	Seeds  int `placeholder:"N" help:"Run at most N seeds per range (default 50000, and 3000 with --generic)."`
 	Jobs   int `placeholder:"N" help:"Run N mutants in parallel (default: one per CPU)."`
 
-	Checks    []string `placeholder:"LIST" help:"Only sweep, with these checks, and report the kills by rule."`
-	Min       int      `default:"100" placeholder:"PERCENT" help:"With --checks, the share of mutants to kill."`
-	Reproduce bool     `help:"Require that the command which a sweep prints shows the same failure."`
-	Explore   bool     `help:"Only run the model checker, on the mutants that name a scope."`
-	DryRun    bool     `xor:"check" help:"Only check that all mutants apply, and that the known survivors exist."`
+	Checks    []string `placeholder:"LIST" help:"Sweep with only these checks, skip go test, and list kills by rule."`
+	Min       int      `default:"100" placeholder:"PERCENT" help:"With --checks, the minimum kill rate."`
+	Reproduce bool     `help:"Verify that the command printed by each sweep reproduces its failure."`
+	Explore   bool     `help:"Run only the model checker, on mutants that specify a scope."`
+	DryRun    bool     `xor:"check" help:"Only check that all mutants apply and all known survivors exist."`
 	Compile   bool     `xor:"check" help:"Like --dry-run, but also compile the selected mutants."`
 
 	All   bool   `help:"List all mutants, not only the hardest to kill."`
@@ -108,9 +107,9 @@ type options struct {
 	checks *spec.Checks // parsed from Checks; nil if that flag is absent
 }
 
-// The errors that have an exit status of their own.
+// These errors have dedicated exit statuses.
 var (
-	errFellShort = errors.New("the checks fall short")
+	errFellShort = errors.New("mutation testing failed")
 	errNoMutant  = errors.New("no mutant matches --only, --client and --label")
 )
 
@@ -138,11 +137,11 @@ func main() {
 	os.Exit(2)
 }
 
-// Validate is kong's hook for checking the flags. It also sets the defaults that are not constant.
+// Validate is called by kong to check the flags. It also fills in computed defaults.
 func (o *options) Validate() error {
 	o.Jobs = cmp.Or(o.Jobs, runtime.GOMAXPROCS(0))
 	if o.Generic {
-		o.Seeds = cmp.Or(o.Seeds, 3000) // One in five survives the sweep, and uses up all its seeds.
+		o.Seeds = cmp.Or(o.Seeds, 3000) // Use fewer seeds, because one in five generic mutants survives all of them.
 	}
 	o.Seeds = cmp.Or(o.Seeds, 50_000)
 
@@ -168,10 +167,10 @@ func (o *options) Validate() error {
 	return nil
 }
 
-// progressInterval is the time between two lines of progress.
+// progressInterval is the minimum time between progress messages.
 const progressInterval = 30 * time.Second
 
-// run runs the mutants and prints their table, also after an interruption.
+// run runs the selected mutants and prints the results table. If interrupted, it prints the results so far.
 func (o *options) run(ctx context.Context) error {
 	m, err := openModule(ctx)
 	if err != nil {
@@ -184,7 +183,7 @@ func (o *options) run(ctx context.Context) error {
 		return m.checkCompiles(ctx, o, os.Stderr)
 	}
 	var file *os.File
-	if o.Table != "" { // fail now rather than after an hour
+	if o.Table != "" { // Create the file first, so that a bad path does not waste a long run.
 		if file, err = os.OpenFile(o.Table, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666); err != nil {
 			return fmt.Errorf("--table: %w", err)
 		}
@@ -194,7 +193,7 @@ func (o *options) run(ctx context.Context) error {
 	printed := time.Now()
 	err = m.run(ctx, o, func(r result, total int) {
 		t.rows = append(t.rows, r)
-		if r.needsAttention() { // The table may be hours away.
+		if r.needsAttention() { // Report problems immediately, because a run can take hours.
 			fmt.Fprintf(os.Stderr, "%s: %s\n", r.name, r.describe())
 		}
 		if time.Since(printed) > progressInterval {

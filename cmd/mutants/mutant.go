@@ -19,7 +19,7 @@ import (
 // packageDir is the directory of this package, relative to the module root.
 const packageDir = "cmd/mutants"
 
-// A label says what a mutant breaks; see the package documentation.
+// A label classifies a mutant by what it breaks; see the package documentation.
 type label string
 
 const (
@@ -35,35 +35,36 @@ type mutant struct {
 	name      string // for a generic mutant, a description of the change
 	rules     string // comma-separated IDs of the rules whose implementation the mutant changes; may be empty
 	label     label  // empty for a generic mutant
-	invariant string // with labelRule and labelGuarantee, the ID of the invariant that should report the mutant
-	origin    origin // its first line; zero for a generic mutant
-	known     bool   // survivors.txt lists it
+	invariant string // ID of the invariant expected to catch the mutant; only for labelRule and labelGuarantee
+	origin    origin // where the mutant is defined; zero for a generic mutant
+	known     bool   // listed in survivors.txt
 
 	client    string      // client to sweep
 	scenario  string      // scenario to sweep; empty selects the default
 	scope     string      // scope to model-check; may be empty
-	checks    spec.Checks // if not zero, a search of that scope with only these must kill it too
-	skipSweep bool        // the mutant is left to the tests
-	tests     []string    // packages to test unless a sweep kills the mutant
+	checks    spec.Checks // if nonzero, these checks alone must also kill the mutant in its scope
+	skipSweep bool        // run only the tests
+	tests     []string    // packages to test if no sweep kills the mutant
 
 	changes []change          // mutated function bodies
-	files   map[string]string // mutated files by path; replaces changes if more than function bodies differ
+	files   map[string]string // mutated files by path; used instead of changes for edits outside function bodies
 	err     error             // why the mutant does not apply or compile
 }
 
-// An origin is a line that defines or lists a mutant.
+// An origin is the file and line where a mutant is defined or listed.
 type origin struct {
 	file string
 	line int
 	name string // the mutant's name
 }
 
-// errorf returns an error that starts with the file and line, like a compiler's.
+// errorf returns an error prefixed with the file, line and mutant name.
 func (o origin) errorf(format string, args ...any) error {
 	return fmt.Errorf("%s:%d: %s: %w", o.file, o.line, o.name, fmt.Errorf(format, args...))
 }
 
-// load returns the mutants that o asks for and whose names match o.Only. One that does not apply has its err set.
+// load returns the generic, patch or built-in mutants, depending on o, filtered by o.Only. Mutants that no longer apply
+// have their err field set.
 func (m module) load(o *options) (all []*mutant, err error) {
 	switch {
 	case o.Generic:
@@ -92,7 +93,7 @@ func matchesAny(patterns []string, name string) bool {
 	})
 }
 
-// loadBuiltIn reads the archives in the directory builtin.
+// loadBuiltIn loads the mutants from the txtar archives under builtin/.
 func (m module) loadBuiltIn() (all []*mutant, err error) {
 	files, err := fs.Glob(os.DirFS(m.root), packageDir+"/builtin/*/*.txtar")
 	if err != nil {
@@ -103,7 +104,7 @@ func (m module) loadBuiltIn() (all []*mutant, err error) {
 		if err != nil {
 			return nil, err
 		}
-		marker := 1 + bytes.Count(archive.Comment, []byte("\n")) // the line with the mutant's name
+		marker := 1 + bytes.Count(archive.Comment, []byte("\n")) // line number of the "-- name --" marker
 		for _, f := range archive.Files {
 			all = append(all, m.parseMutant(origin{file, marker + 1, f.Name}, string(f.Data), m.applyEdits))
 			marker += 1 + bytes.Count(f.Data, []byte("\n"))
@@ -112,7 +113,7 @@ func (m module) loadBuiltIn() (all []*mutant, err error) {
 	return all, nil
 }
 
-// loadPatches reads the files *.patch in dir.
+// loadPatches loads one mutant from each .patch file in dir.
 func (m module) loadPatches(dir string) (all []*mutant, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -131,12 +132,13 @@ func (m module) loadPatches(dir string) (all []*mutant, err error) {
 		all = append(all, m.parseMutant(origin{file, 1, name}, string(text), m.applyPatch))
 	}
 	if all == nil {
-		return nil, fmt.Errorf("--dir: %s has no file *.patch", dir)
+		return nil, fmt.Errorf("--dir: %s contains no .patch files", dir)
 	}
 	return all, nil
 }
 
-// parseMutant parses a header and what follows it. apply returns the new text of the files that this changes, by path.
+// parseMutant parses a mutant's header and passes the remaining text to apply, which must return the contents of the
+// changed files, keyed by path.
 func (m module) parseMutant(from origin, text string, apply func(origin, string) (map[string]string, error)) *mutant {
 	x := &mutant{name: from.name, origin: from, label: labelOther, client: spec.Core}
 	body, err := x.parseHeader(text)
@@ -154,12 +156,12 @@ func (m module) parseMutant(from origin, text string, apply func(origin, string)
 	return x
 }
 
-// parseHeader parses the comment lines at the start of text, and returns the rest.
+// parseHeader parses the comment lines at the start of text and returns the remainder.
 func (x *mutant) parseHeader(text string) (body string, err error) {
 	for at := x.origin; strings.HasPrefix(text, "# "); at.line++ {
 		var line string
 		line, text, _ = strings.Cut(text[len("# "):], "\n")
-		if at == x.origin { // the description
+		if at == x.origin { // The first line is a free-form description.
 			continue
 		}
 		if err := x.setField(line); err != nil {
@@ -208,8 +210,7 @@ func (x *mutant) setLabel(text string) error {
 	return nil
 }
 
-// survivors returns the mutants that are expected to survive. They are the indented lines of survivors.txt, grouped by
-// reason.
+// survivors returns the mutants that are expected to survive, one for each indented line in survivors.txt.
 func (m module) survivors() (entries []origin, err error) {
 	const file = packageDir + "/survivors.txt"
 	text, err := os.ReadFile(filepath.Join(m.root, file))

@@ -12,8 +12,8 @@ import (
 // patchedFile matches the line of a diff that names a changed file.
 var patchedFile = regexp.MustCompile(`(?m)^\+\+\+ b/(\S+)`)
 
-// applyPatch returns the new text of the files that a patch changes, by path. The patch still applies if lines have
-// moved, or if the context has changed beyond the lines next to each edit.
+// applyPatch applies a patch and returns the contents of the changed files, keyed by path. It tolerates shifted line
+// numbers and requires only one matching line of context on each side of a change.
 func (m module) applyPatch(from origin, patch string) (map[string]string, error) {
 	originals := fstest.MapFS{}
 	for _, match := range patchedFile.FindAllStringSubmatch(patch, -1) {

@@ -11,11 +11,11 @@ import (
 	"ticketing/sim/tool/report"
 )
 
-// guestEnv is the environment variable that holds the WebAssembly file for guestLoader.
+// guestEnv is the environment variable that passes the WebAssembly binary's path to guestLoader.
 const guestEnv = "TICKETING_MUTANT_GUEST"
 
-// guestLoader is added to ticketsim, which would otherwise compile its guests without mutants. It is a format, whose
-// argument is the path of the module.
+// guestLoader is a source file added to ticketsim so that it loads the mutated guest instead of compiling a clean one.
+// It is a format string that takes the module path.
 const guestLoader = `package main
 
 import (
@@ -34,8 +34,8 @@ func init() {
 }
 `
 
-// reproduce runs the command that a sweep prints for k in a new process, and returns an error unless that fails in the
-// same way. A binary with the mutants stands in for "go run PACKAGE", and --record yields the result.
+// reproduce verifies that the command a sweep prints for k reproduces the same failure in a new process. It replaces
+// the command's "go run PACKAGE" prefix with a mutated binary and adds --record to capture the result.
 func (p *program) reproduce(ctx context.Context, id int, k job.Kill) error {
 	binary := p.file("ticketsim")
 	err := p.once(binary, func() error { return p.goBuild(ctx, "build", "-o", binary, "./cmd/ticketsim") })
@@ -49,15 +49,15 @@ func (p *program) reproduce(ctx context.Context, id int, k job.Kill) error {
 	c.Env = append(c.Env, "GOMAXPROCS=1", guestEnv+"="+p.guestFile(k.ClientName()))
 	out, exit := c.CombinedOutput()
 	if exit == nil {
-		return fmt.Errorf("the sweep finds %s, but %q passes", k.Failure, printed)
+		return fmt.Errorf("the sweep found %s, but %q passed", k.Failure, printed)
 	}
 
 	f, err := replay.Load(record)
 	if err != nil {
-		return fmt.Errorf("%q records no failure: %w: %.300s", printed, exit, out)
+		return fmt.Errorf("%q recorded no failure: %w: %.300s", printed, exit, out)
 	}
 	if f.ID() != k.Failure || f.Verdict == sim.Violation && c.ProcessState.ExitCode() != 1 {
-		return fmt.Errorf("the sweep finds %s, but %q finds %s: %w", k.Failure, printed, f.ID(), exit)
+		return fmt.Errorf("the sweep found %s, but %q found %s: %w", k.Failure, printed, f.ID(), exit)
 	}
 	return nil
 }

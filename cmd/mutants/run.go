@@ -24,8 +24,8 @@ import (
 	"ticketing/sim/spec"
 )
 
-// selects reports whether to run a mutant whose name matches. The others are still compiled, so that different
-// selections share the go command's build cache.
+// selects reports whether to run m, which already matches --only. Mutants rejected here are still compiled, so that
+// different selections can share the Go build cache.
 func (o *options) selects(m *mutant) bool {
 	switch {
 	case o.Client != "" && o.Client != m.client:
@@ -36,33 +36,33 @@ func (o *options) selects(m *mutant) bool {
 		return false
 	case o.Explore:
 		return m.scope != ""
-	case o.checks != nil: // The checks are meant to kill every mutant that breaks an invariant.
+	case o.checks != nil: // Sweep every mutant that breaks an invariant, even if it normally skips the sweep.
 		return m.label != labelLegal && (!m.skipSweep || m.invariant != "")
 	}
 	return true
 }
 
-// An outcome says whether a mutant was killed, and by what.
+// An outcome records whether and how a mutant was killed.
 type outcome int
 
 const (
 	notRun          outcome = iota // see result.problem
 	survived                       // nothing failed
-	knownSurvivor                  // it is in survivors.txt, and was not tried
-	passed                         // it is a legal variant, and no seed failed
+	knownSurvivor                  // listed in survivors.txt, so not run
+	passed                         // a legal variant that passed every seed
 	killedBySweep                  // a seed failed in every range
 	killedByTest                   // go test failed
 	killedByExplore                // the model checker found a counterexample
 )
 
-// A result is the outcome of one mutant and the effort that it took.
+// A result holds one mutant's outcome and the cost of testing it.
 type result struct {
 	*mutant
 	outcome outcome
 	problem error // why the outcome is notRun
 
-	kill job.Kill // with killedBySweep, the failure in the first range; with killedByExplore, the violation
-	test string   // with killedByTest, the package and, unless the test binary crashed, the test that failed
+	kill job.Kill // the first range's failure (killedBySweep) or the model checker's violation (killedByExplore)
+	test string   // for killedByTest, the package followed by the failing test's name or "crashed"
 
 	seeds cost // seeds swept per range
 	cpu   cost // CPU seconds per range
@@ -78,7 +78,7 @@ func costOf(values []float64) cost {
 // rangeStride is the distance between the first seeds of consecutive ranges.
 const rangeStride = 1 << 40
 
-// withProgram loads and builds the mutants, and calls use with the IDs of those that o selects.
+// withProgram loads and builds the mutants, then calls use with the program and the selected mutants, keyed by ID.
 func (m module) withProgram(ctx context.Context, o *options, use func(p *program, selected map[int]*mutant)) error {
 	all, err := m.load(o)
 	if err != nil {
@@ -108,9 +108,9 @@ func (m module) withProgram(ctx context.Context, o *options, use func(p *program
 	return ctx.Err()
 }
 
-// run tries to kill each selected mutant and passes its result to report, together with the total number of results to
-// expect. The calls to report are serialized, in no particular order. It returns an error if the module does not build
-// or ctx ends, but not for a mutant that survives or does not apply.
+// run tries to kill each selected mutant and calls report with the result and the total number of selected mutants.
+// Calls to report are serialized but unordered. run returns an error if the build fails or ctx is done; surviving and
+// stale mutants are reported as results instead.
 func (m module) run(ctx context.Context, o *options, report func(r result, total int)) error {
 	return m.withProgram(ctx, o, func(p *program, selected map[int]*mutant) {
 		var reporting sync.Mutex
@@ -133,8 +133,8 @@ func (m module) run(ctx context.Context, o *options, report func(r result, total
 	})
 }
 
-// try returns the outcome of one mutant, and adds the details to r. A failure counts as a kill only if it disappears
-// without the mutant.
+// try tests one mutant, records the details in r, and returns the outcome. A failure counts as a kill only if the
+// unmutated code passes.
 func (p *program) try(ctx context.Context, id int, r *result, o *options) (outcome, error) {
 	mutated, err := p.programOf(ctx, r.mutant)
 	if err != nil {
@@ -164,10 +164,10 @@ func (p *program) try(ctx context.Context, id int, r *result, o *options) (outco
 	return p.tryTests(ctx, mutated, id, r)
 }
 
-// tryTests runs the tests of one package after another until one fails.
+// tryTests tests each package in r.tests, stopping at the first failure.
 func (p *program) tryTests(ctx context.Context, mutated *program, id int, r *result) (outcome, error) {
 	for _, pkg := range r.tests {
-		// A mutant may need a particular goroutine schedule, so the tests get several attempts.
+		// Repeat the tests, because some mutants fail only under a particular goroutine schedule.
 		test, failed, err := mutated.test(ctx, id, pkg, "-test.count=5")
 		if err != nil {
 			return notRun, err
@@ -184,7 +184,8 @@ func (p *program) tryTests(ctx context.Context, mutated *program, id int, r *res
 	return survived, nil
 }
 
-// trySweeps sweeps one seed range after another until the mutant survives one, and records the effort in r.
+// trySweeps sweeps each seed range in turn and records the cost in r. The mutant counts as killed only if every range
+// finds a failure.
 func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *result, o *options) (outcome, error) {
 	j := job.Job{Spec: sim.Spec{Scenario: r.scenario}, Count: o.Seeds}
 	if err := j.Set("client", r.client); err != nil {
@@ -193,7 +194,7 @@ func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *re
 	if o.checks != nil {
 		j.Checks = *o.checks
 		j.ChecksOnly = true
-	} else if r.label == labelLegal { // A variant of the core has another policy.
+	} else if r.label == labelLegal { // Legal variants may deviate from our policy, so do not check it.
 		j.Checks = spec.CheckLinearizability | spec.CheckContract
 	}
 
@@ -228,7 +229,8 @@ func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *re
 	return killedBySweep, nil
 }
 
-// tryScope model-checks the scope of a mutant. If its label names an invariant, the others are off.
+// tryScope runs the model checker on the mutant's scope. If the mutant's label names an invariant, all other invariants
+// are disabled.
 func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *result) (outcome, error) {
 	if r.client != spec.Core {
 		return notRun, errors.New("only the core can be model-checked")
@@ -248,7 +250,7 @@ func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *res
 		r.kill = kill
 	}
 
-	j.Checks = 0 // one search with all checks serves all mutants of the scope
+	j.Checks = 0 // Enable all checks, so that mutants with the same scope can share one control run.
 	if err := p.checkPasses(ctx, j); err != nil {
 		return notRun, err
 	}
@@ -266,7 +268,7 @@ func (p *program) checkPasses(ctx context.Context, j job.Job) error {
 	})
 }
 
-// checkTestPasses returns an error if a test also fails without a mutant. An empty name stands for all tests of pkg.
+// checkTestPasses returns an error if test fails on the unmutated code. If test is empty, it runs all tests in pkg.
 func (p *program) checkTestPasses(ctx context.Context, pkg, test string) error {
 	filter := "-test.run=^" + cmp.Or(test, ".*") + "$"
 	return p.once(pkg+filter, func() error {
@@ -286,7 +288,7 @@ func (p *program) runWorker(ctx context.Context, id int, j job.Job) (kill job.Ki
 		}
 	}
 
-	arg, _ := json.Marshal(j) // no field can fail
+	arg, _ := json.Marshal(j) // a Job always marshals
 	c := p.command(ctx, id, p.worker(), string(arg))
 	c.Env = append(c.Env, "GOMAXPROCS=1")
 	out, err := c.Output()
@@ -308,10 +310,10 @@ func (p *program) runWorker(ctx context.Context, id int, j job.Job) (kill job.Ki
 	return kill, (c.ProcessState.UserTime() + c.ProcessState.SystemTime()).Seconds(), err
 }
 
-// testFailure matches the line with which a test binary reports a failed test or a crash.
+// testFailure matches a failed test or a crash in a test binary's output.
 var testFailure = regexp.MustCompile(`(?m)^(?:--- FAIL: (\S+)|panic: |fatal error: )`)
 
-// test runs the tests of pkg until one fails, and returns its name. The name is empty if the test binary crashed.
+// test runs pkg's tests and returns the name of the first one that fails. The name is empty if the test binary crashed.
 func (p *program) test(ctx context.Context, id int, pkg, flag string) (name string, failed bool, err error) {
 	binary := p.file(pkg + ".test")
 	err = p.once(binary, func() error { return p.goBuild(ctx, "test", "-c", "-vet=off", "-o", binary, pkg) })
@@ -324,7 +326,7 @@ func (p *program) test(ctx context.Context, id int, pkg, flag string) (name stri
 
 	c := p.command(ctx, id, binary, "-test.timeout=5m", "-test.failfast", flag)
 	c.Dir = filepath.Join(p.root, pkg)
-	c.Env = append(c.Env, long.Env+"=1") // some mutants show only after many repetitions
+	c.Env = append(c.Env, long.Env+"=1") // some mutants fail only after many iterations
 	out, err := c.CombinedOutput()
 	if err == nil {
 		return "", false, nil
@@ -335,7 +337,7 @@ func (p *program) test(ctx context.Context, id int, pkg, flag string) (name stri
 	return "", false, fmt.Errorf("go test %s: %w: %s", pkg, err, out)
 }
 
-// once calls f the first time that it sees key, and returns the result of that call from then on.
+// once calls f at most once per key and returns the cached result.
 func (p *program) once(key string, f func() error) error {
 	call, _ := p.calls.LoadOrStore(key, sync.OnceValue(f))
 	return call.(func() error)()

@@ -73,7 +73,7 @@ func TestCompile(t *testing.T) {
 	o.DryRun, o.Compile = false, true
 	err := o.run(t.Context())
 	require.Error(t, err)
-	require.Regexp(t, `^these do not compile:
+	require.Regexp(t, `^these mutants do not compile:
 patches/ill-typed-file.patch:1: ill-typed-file: .*\n.*undefined: missing\s+
 patches/ill-typed.patch:1: ill-typed: cannot use .*$`, err.Error())
 }
@@ -109,6 +109,6 @@ func TestStale(t *testing.T) {
 cmd/mutants/builtin/rules/a.txtar:9: twice: "0" occurs 0 times in One \(p/p.go:2\)
 cmd/mutants/builtin/rules/a.txtar:12: twice: p does not declare Two
 patches/stale.patch:1: stale: git apply: .*
-cmd/mutants/survivors.txt:2: harmless: there is no such mutant$`, err.Error())
+cmd/mutants/survivors.txt:2: harmless: no such mutant$`, err.Error())
 	}
 }

@@ -32,13 +32,13 @@ type source struct {
 	text  string
 	pkg   string
 	funcs []*function
-	decls map[string]span // all top-level declarations by name; that of a method is as in Machine.dial
+	decls map[string]span // top-level declarations by name; methods are qualified, as in "Machine.dial"
 }
 
-// A span is the bytes of a text from start up to, but not including, end.
+// A span is the half-open byte range [start, end).
 type span struct{ start, end int }
 
-// A function is a function declaration with a body. Offsets count bytes in the file's text.
+// A function is a function declaration with a body. Offsets are in bytes from the start of the file.
 type function struct {
 	decl     *ast.FuncDecl
 	start    int // offset of the func keyword
@@ -60,17 +60,17 @@ type variant struct {
 	body string
 }
 
-// openModule finds the module that contains the working directory, which must be the one that has this command.
+// openModule opens the module enclosing the working directory. It fails if that module does not contain cmd/mutants.
 func openModule(ctx context.Context) (module, error) {
 	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output()
 	path, root, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
 	if _, missing := os.Stat(filepath.Join(root, packageDir)); err != nil || missing != nil {
-		return module{}, errors.New("the working directory is not inside a module that has " + packageDir)
+		return module{}, errors.New("the working directory is not inside a module containing " + packageDir)
 	}
 	return module{path: path, root: root, files: map[string]*source{}}, nil
 }
 
-// sources returns the Go files in a directory of the module, without the tests.
+// sources returns the non-test Go files in dir, which is relative to the module root.
 func (m module) sources(dir string) (all []*source, err error) {
 	entries, err := os.ReadDir(filepath.Join(m.root, dir))
 	for _, e := range entries {
@@ -164,8 +164,8 @@ func (s *source) skeleton() string {
 	return b.String() + s.text[last:]
 }
 
-// setFiles makes x the mutant that gives the files, which have been parsed, a new text. Unless x names its tests, they
-// are those of the changed packages.
+// setFiles stores the mutated file contents in x, as individual function bodies where possible. The original files must
+// already be in m.files. If x.tests is unset, it defaults to the changed packages.
 func (m module) setFiles(x *mutant, files map[string]string) {
 	var packages []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -185,8 +185,8 @@ func (m module) setFiles(x *mutant, files map[string]string) {
 	}
 }
 
-// compare returns the function bodies that differ in another version of the file. It reports false if anything else
-// differs, or if a changed function cannot forward its calls.
+// compare returns the function bodies that differ between s and changed. It reports false if code outside function
+// bodies differs or if a changed function cannot forward calls to a variant.
 func (s *source) compare(changed string) (all []change, ok bool) {
 	other, err := parse(s.path, changed)
 	if err != nil || s.skeleton() != other.skeleton() {
@@ -218,8 +218,8 @@ import (
 var selectedMutant, _ = strconv.Atoi(os.Getenv("` + job.SelectorEnv + `"))
 `
 
-// render returns the text of the file with one extra function per variant, and the switches that call them. Line
-// directives make the compiler report errors in the variants of mutant N under the file name "mutantN".
+// render returns the file's text with an extra function for each variant and a dispatch switch in each mutated
+// function. It adds line directives so that compile errors in mutant N are reported under the file name "mutantN".
 func (s *source) render() string {
 	var b, variants strings.Builder
 	last := 0
@@ -264,7 +264,7 @@ func (f *function) call(id int) string {
 	return "return " + call
 }
 
-// names returns the names in a parameter list, spelled as call arguments.
+// names returns the names in a parameter list, formatted as call arguments.
 func names(list *ast.FieldList) (all []string) {
 	if list == nil {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"ticketing/sim/spec"
 )
 
-// killedRows is the number of rows up to which killed mutants are listed without --all. They fit on one screen.
+// killedRows limits the table to about one screen unless --all is set. Rows that need attention are always printed.
 const killedRows = 16
 
 // A table holds the results of a run.
@@ -24,10 +24,10 @@ func (t *table) count(o outcome) int {
 	return t.tally(func(r result) bool { return r.outcome == o }).total
 }
 
-// named reports whether the run that killed the mutant violated the invariant in its label.
+// killedAsLabeled reports whether the mutant was caught by the invariant named in its label.
 func (r result) named() bool { return r.kill.Broken&rule.SetOf(r.invariant) != 0 }
 
-// needsAttention reports whether a mutant did not end as it should.
+// needsAttention reports whether the mutant's outcome was unexpected.
 func (r result) needsAttention() bool {
 	return r.outcome == notRun || r.outcome == survived || r.isFalseAlarm()
 }
@@ -37,8 +37,8 @@ func (r result) isFalseAlarm() bool { return r.label == labelLegal && r.outcome 
 // A tally counts results.
 type tally struct {
 	total  int
-	killed int // by a sweep or the model checker
-	named  int // killed by a run that reported the invariant in the mutant's label
+	killed int // killed by a sweep or the model checker
+	named  int // caught by the invariant named in the mutant's label
 }
 
 // tally counts the results for which include returns true.
@@ -62,7 +62,8 @@ func (t *table) ofInvariant(id string) tally {
 	return t.tally(func(r result) bool { return r.invariant == id })
 }
 
-// verdict returns an error that wraps errFellShort if the results do, or another if a mutant could not be run.
+// verdict returns an error if the run should fail. The error wraps errFellShort unless the only problem is that some
+// mutants could not be run.
 func (t *table) verdict() error {
 	if problems := t.shortfalls(); problems != nil {
 		return fmt.Errorf("%w: %s", errFellShort, strings.Join(problems, "; "))
@@ -73,9 +74,13 @@ func (t *table) verdict() error {
 	return nil
 }
 
-// shortfalls lists what the checks have missed. Every mutant must be killed, and by the model checker under the name in
-// its label. With --checks, only --min percent must be killed, but at least one mutant of each selected invariant of
-// the contract must be reported under that invariant's name. Basic rules are exempt if the policy is checked too.
+// shortfalls returns a message for each of these requirements that the results do not meet:
+//
+//   - A model checker kill must report the invariant named in the mutant's label.
+//   - Legal variants must pass.
+//   - Without --checks, every mutant must be killed, except for known survivors.
+//   - With --checks, at least --min percent must be killed, and each selected contract invariant must catch at least
+//     one of the mutants labeled with it. Basic rules are exempt if the policy is also checked.
 func (t *table) shortfalls() (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	for _, r := range t.rows {
@@ -100,7 +105,8 @@ func (t *table) shortfalls() (problems []string) {
 		if t.options.checks.Invariants()&rule.SetOf(r.ID) == 0 {
 			continue
 		}
-		// The policy has an exact form of many basic rules. It catches their mutants first, and under its own names.
+		// The policy includes stricter versions of many basic rules. These catch a mutant first and report it under a
+		// policy ID, so the basic rule may never fire.
 		if r.Kind == rule.Basic && t.options.checks.Has(spec.CheckPolicy) {
 			continue
 		}
@@ -111,8 +117,8 @@ func (t *table) shortfalls() (problems []string) {
 	return problems
 }
 
-// print writes the totals and one row per mutant: those that need attention, and then the hardest to kill. A row shows
-// the seeds and CPU time that a kill took, as the median and the maximum over the seed ranges.
+// print writes the totals and one row per mutant. Mutants that need attention come first, followed by the hardest to
+// kill. Each row shows the median and maximum cost of a kill across seed ranges, in seeds and CPU time.
 func (t *table) print(w io.Writer, all bool) {
 	if t.options.Explore {
 		t.printExplored(w)
@@ -122,7 +128,7 @@ func (t *table) print(w io.Writer, all bool) {
 		"%d could not be run\n", len(t.rows), t.count(killedBySweep), t.count(killedByTest), t.count(knownSurvivor),
 		t.count(survived), t.count(notRun))
 	if n := t.count(passed); n > 0 {
-		fmt.Fprintf(w, "%d are legal variants, and passed\n", n)
+		fmt.Fprintf(w, "%d legal variants passed\n", n)
 	}
 	if t.options.checks != nil && !t.options.Generic {
 		t.printByLabel(w)
@@ -145,7 +151,7 @@ func (t *table) print(w io.Writer, all bool) {
 	}
 }
 
-// printExplored writes the totals of the model checker and one row per mutant, in the order of the invariants.
+// printExplored writes the model checker's totals and one row per mutant, sorted by invariant.
 func (t *table) printExplored(w io.Writer) {
 	fmt.Fprintf(w, "%d mutants: %d killed by explore, %d survived, %d could not be run\n",
 		len(t.rows), t.count(killedByExplore), t.count(survived), t.count(notRun))
@@ -160,7 +166,7 @@ func (t *table) printExplored(w io.Writer) {
 	}
 }
 
-// printByLabel writes the kills for each label, and for each invariant that a label names.
+// printByLabel writes kill counts grouped by label and by invariant.
 func (t *table) printByLabel(w io.Writer) {
 	fmt.Fprintf(w, "\n%-20s  mutants  killed by %v\n", "label", t.options.checks)
 	for _, l := range []label{labelRule, labelGuarantee, labelOther} {
@@ -180,7 +186,7 @@ func (t *table) printByLabel(w io.Writer) {
 	fmt.Fprintln(w)
 }
 
-// describe says what killed the mutant.
+// describe returns the text for the table's "killed by" column.
 func (r result) describe() string {
 	switch r.outcome {
 	case notRun:
@@ -191,7 +197,7 @@ func (r result) describe() string {
 		}
 		return "SURVIVED"
 	case knownSurvivor:
-		return "nothing; survivors.txt says why"
+		return "nothing; see survivors.txt"
 	case passed:
 		return "nothing; it is a legal variant"
 	case killedByTest:

@@ -1,20 +1,20 @@
-// Command ticketd is a Ticketing server for trying out and testing clients over TCP. It speaks wire 0.3, so it also
-// serves release 0.3.0 of the vendor's clients. It runs one node per listen address in a single process, with node 0 as
-// the first leader.
+// Command ticketd is a Ticketing server for trying out and testing clients over TCP. It speaks wire format 0.3, so it
+// works with both our client and version 0.3.0 of the vendor's clients. It runs one node per listen address in a single
+// process, with node 0 as the initial leader.
 //
 //	ticketd    # one node on 127.0.0.1:5225
 //	ticketd --listen 127.0.0.1:5225,127.0.0.1:5226 --rotate-leader 5s --secret-file FILE
 //
-// With --wire 0.4, it serves release 0.4.0 instead, but refuses key sets. That wire needs 1, 3 or 5 nodes, which
-// clients list in the order of --listen, and a secret of at least 16 bytes, if any. Clients of a cluster also need its
-// fingerprint: TICKETING_IDENTITY_FINGERPRINT in hexadecimal, by default 32 bytes of 7.
+// With --wire 0.4, it serves version 0.4.0 clients instead, but does not support key sets. This format requires 1, 3 or
+// 5 nodes, and clients must list them in the same order as --listen. The secret, if set, must be at least 16 bytes
+// long. Clients of a multi-node cluster also need its fingerprint, which ticketd reads in hexadecimal from
+// TICKETING_IDENTITY_FINGERPRINT (default: 32 bytes of 0x07).
 //
 // The secret comes from --secret-file or TICKETD_SECRET. It may be empty only if all nodes listen on loopback.
 //
-// It is a server for tests. Nothing is persisted, so a restart forgets all locks, even those that are still in use.
-// Fencing tokens start at the Unix time in nanoseconds: they keep increasing across restarts, unless the system clock
-// is set back. It trusts every client that has the secret: such a client can release any lock, and use up the server's
-// connections and queues.
+// Use ticketd only for testing. Nothing is persisted, so a restart loses all locks, even those still in use. Fencing
+// tokens start at the Unix time in nanoseconds, so they keep increasing across restarts unless the system clock is set
+// back. Any client that knows the secret can release any lock and exhaust the server's connections and queues.
 //
 // The flags --tls-cert and --tls-key enable TLS. Each rejected connection is logged to standard output. Commands are
 // read from standard input, one per line:
@@ -111,14 +111,14 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 
 	out.print("for tests only: all locks are in memory")
 	for i, l := range listeners {
-		out.print("node %d listens on %s", i, l.Addr())
+		out.print("node %d listening on %s", i, l.Addr())
 	}
 	go serveCommands(srv, stdin, out)
 	rotateLeader(ctx, srv, c.RotateLeader)
 	return nil
 }
 
-// rotateLeader makes the next node the leader at each interval, or never if that is 0. It returns when ctx is done.
+// rotateLeader passes leadership to the next node every interval until ctx is done. An interval of 0 disables rotation.
 func rotateLeader(ctx context.Context, srv *clienttest.Server, interval time.Duration) {
 	ticks := time.Tick(interval)
 	for {
@@ -156,12 +156,12 @@ func (p printer) print(format string, args ...any) {
 	}
 }
 
-// serveCommands executes the lines of stdin until it ends.
+// serveCommands executes commands from stdin, one per line, until EOF.
 func serveCommands(srv *clienttest.Server, stdin io.Reader, out printer) {
 	in := bufio.NewReaderSize(stdin, 64<<10)
 	for {
 		line, more, err := in.ReadLine()
-		if errors.Is(err, syscall.EIO) { // the job is in the background, and may yet come to the foreground
+		if errors.Is(err, syscall.EIO) { // A background job cannot read its terminal; retry until foregrounded.
 			time.Sleep(time.Second)
 			continue
 		}
@@ -199,7 +199,7 @@ func (c *cli) check() (secret string, err error) {
 	return c.secret()
 }
 
-// checkWire validates what only wire 0.4 needs, and returns the fingerprint, if one is set.
+// checkWire validates the settings specific to wire 0.4 and returns the cluster fingerprint, if set.
 func (c *cli) checkWire(secret string) (f wire04.Fingerprint, err error) {
 	if c.Wire != "0.4" {
 		return f, nil
@@ -274,14 +274,14 @@ func execute(srv *clienttest.Server, line string) string {
 		return fmt.Sprintf("%+v", srv.Status())
 	case line == "lead none":
 		srv.SetLeader(-1)
-		return "no node leads"
+		return "no leader"
 	case len(words) == 2 && words[0] == "lead":
 		node, err := strconv.Atoi(words[1])
 		if err != nil || node < 0 || node >= len(srv.Addrs) {
 			return "no node " + strconv.Quote(words[1])
 		}
 		srv.SetLeader(node)
-		return fmt.Sprintf("node %d leads", node)
+		return fmt.Sprintf("node %d is now the leader", node)
 	}
 	return "the commands are: lead N, lead none, status"
 }

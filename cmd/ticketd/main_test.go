@@ -43,7 +43,7 @@ func TestServes(t *testing.T) {
 	require.Contains(t, next(), "all locks are in memory")
 	var addrs []string
 	for range 2 {
-		_, addr, ok := strings.Cut(next(), " listens on ")
+		_, addr, ok := strings.Cut(next(), " listening on ")
 		require.True(t, ok)
 		addrs = append(addrs, addr)
 	}
@@ -62,9 +62,9 @@ func TestServes(t *testing.T) {
 	require.Regexp(t, `^ticketd: refused 127.0.0.1:\d+: wrong secret$`, next())
 	for _, l := range []struct{ command, want string }{
 		{"status", "ticketd: {Leader:0 Leaders:1 Locks:1 Granted:1 Denied:0 Released:0 NotFound:0}"},
-		{"lead 1", "ticketd: node 1 leads"},
+		{"lead 1", "ticketd: node 1 is now the leader"},
 		{"lead 2", `ticketd: no node "2"`},
-		{"lead none", "ticketd: no node leads"},
+		{"lead none", "ticketd: no leader"},
 		{strings.Repeat("status ", 20_000), "ticketd: ignored a line longer than 64 KiB"},
 		{"help", "ticketd: the commands are: lead N, lead none, status"},
 	} {
@@ -118,7 +118,7 @@ func start(t *testing.T, args ...string) string {
 	lines := bufio.NewScanner(output)
 	require.True(t, lines.Scan())
 	require.True(t, lines.Scan())
-	_, addr, _ := strings.Cut(lines.Text(), " listens on ")
+	_, addr, _ := strings.Cut(lines.Text(), " listening on ")
 	return addr
 }
 

@@ -7,5 +7,6 @@ import (
 	"syscall"
 )
 
-// A background job that touches its terminal is stopped, unless it ignores these signals. Its reads then fail with EIO.
+// Ignore SIGTTIN and SIGTTOU so that ticketd is not suspended when it uses the terminal as a background job. Reads fail
+// with EIO instead.
 func init() { signal.Ignore(syscall.SIGTTIN, syscall.SIGTTOU) }

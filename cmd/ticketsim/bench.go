@@ -12,16 +12,16 @@ import (
 
 type benchCmd struct {
 	clientFlags
-	Jobs jobsFlag `placeholder:"N" help:"Run N simulations at once (default: one per CPU)."`
+	Jobs jobsFlag `placeholder:"N" help:"Run N parallel simulations (default: one per CPU)."`
 	JSON bool     `name:"json" help:"Print the result as one JSON object."`
 }
 
 const benchLegend = `
-  no lock     acquires that got no lock, including those whose wait ran out
-  unanswered  acquires and releases that ended without the server's answer
+  no lock     acquires that did not get the lock, including timeouts
+  unanswered  acquires and releases that ended without a reply from the server
   hung        acquires and releases that never returned
-  expired     locks that were left to their lease
-  pause       the longest time without a grant to any caller; like dials, it is the mean of the runs
+  expired     locks that expired instead of being released
+  pause       longest time without a grant to any caller (pause and dials are averaged over the runs)
 `
 
 // Run implements "ticketsim bench".
@@ -62,13 +62,13 @@ func (c *benchCmd) Run(t *tool) error {
 		}
 	}
 	spec.Scenario = worst.Outage
-	fmt.Fprintln(t.out, "\n'ticketsim list scenarios' describes the outages. To plot a run of one:")
+	fmt.Fprintln(t.out, "\n'ticketsim list scenarios' describes the outages. To plot one run:")
 	fmt.Fprintln(t.out, report.SeedCommand(0, spec), "--html page.html")
 	return nil
 }
 
 func printBrokenRules(t *tool, rows []bench.Row) {
-	heading := "\nThe client broke rules in these outages, and may owe its figures to that. A sweep explains them.\n"
+	heading := "\nThe client broke rules in these outages, which may skew its metrics. Run a sweep for details.\n"
 	for _, r := range rows {
 		if len(r.Broken) > 0 {
 			fmt.Fprintf(t.out, "%s  %s: %s\n", heading, r.Outage, strings.Join(r.Broken, ", "))
@@ -77,7 +77,7 @@ func printBrokenRules(t *tool, rows []bench.Row) {
 	}
 }
 
-// benchError gives an error of [bench.Run] its exit status.
+// benchError attaches the appropriate exit status to an error from [bench.Run].
 func benchError(err error) error {
 	if errors.Is(err, sweep.ErrWorker) {
 		return exitWith(statusInternal, "%v", err)

@@ -24,7 +24,7 @@ type checkCmd struct {
 	HTML   string   `name:"html" placeholder:"PAGE" help:"Write a visualization of the first violation to this file."`
 	Budget int64    `default:"1,000,000,000" help:"Maximum number of Porcupine steps per history."`
 
-	CheckTimeouts bool `help:"Require that an acquire times out only while its key may be held."`
+	CheckTimeouts bool `help:"Report a violation if an acquire times out while its lock is free."`
 }
 
 // A fileResult is the result of checking one file.
@@ -39,7 +39,7 @@ func (c *checkCmd) Run(t *tool) error {
 		return fmt.Errorf("--budget: %d is below 1", c.Budget)
 	}
 	if c.HTML != "" && len(c.Files) > 1 {
-		return errors.New("--html: give one history at a time")
+		return errors.New("--html: only one history can be visualized at a time")
 	}
 	if err := t.checkOutputs(c.Files, output{flag: "--html", name: c.HTML}); err != nil {
 		return err
@@ -60,7 +60,7 @@ func (c *checkCmd) Run(t *tool) error {
 		select {
 		case <-done:
 			p.end()
-		case <-t.ctx.Done(): // reading can block forever and cannot be canceled, so abandon the goroutine
+		case <-t.ctx.Done(): // a read can block forever and cannot be cancelled, so abandon the goroutine
 			p.end()
 			left := len(c.Files) - i
 			return errors.Join(all,
@@ -75,7 +75,8 @@ func (c *checkCmd) Run(t *tool) error {
 	return all
 }
 
-// checkFile reads and checks one history. An unreadable file is an Invalid result; the error concerns only --html.
+// checkFile reads and checks one history. An unreadable file yields an Invalid result. The error is non-nil only if the
+// --html page cannot be written.
 func (c *checkCmd) checkFile(chk *checker.Checker, name string, in io.Reader, p *progress) (fileResult, error) {
 	if name != "-" {
 		f, err := os.Open(name)
@@ -109,7 +110,7 @@ func invalid(name string, err error) fileResult {
 	return fileResult{File: name, Result: checker.Result{Verdict: checker.Invalid, Evidence: []string{err.Error()}}}
 }
 
-// checkHistory checks h, and downgrades a vacuous Pass to Unknown.
+// checkHistory checks h. It downgrades Pass to Unknown if the history contains no checkable grants.
 func checkHistory(chk *checker.Checker, h *model.History) checker.Result {
 	v := chk.Check(h)
 	if v.Verdict == checker.Pass && v.Grants == 0 {
@@ -119,7 +120,7 @@ func checkHistory(chk *checker.Checker, h *model.History) checker.Result {
 	return v
 }
 
-// whyVacuous says why no grant of h could have exposed a violation.
+// whyVacuous explains why h contains no checkable grants.
 func whyVacuous(h *model.History) string {
 	var grants, trusted int
 	for op, outcome := range h.Outcomes() {
@@ -141,7 +142,7 @@ func whyVacuous(h *model.History) string {
 	case trusted == 0:
 		return but + "every token is tainted"
 	}
-	return but + fmt.Sprintf("a drift of %d ppm lets every lease expire at once", h.Header.DriftPPM)
+	return but + fmt.Sprintf("a drift of %d ppm lets every lease expire immediately", h.Header.DriftPPM)
 }
 
 // historyError returns an error with the exit status for v, or nil for a Pass.
@@ -150,7 +151,7 @@ func historyError(name string, v *checker.Result) error {
 	switch {
 	case f == nil:
 		return nil
-	case v.Verdict == checker.Invalid: // Unlike in a simulation, the history is input and the client is not to blame.
+	case v.Verdict == checker.Invalid: // The user supplied the history, so this is bad input rather than a client bug.
 		return exitWith(statusUsage, "%s: %s", name, f.Notes[0])
 	case v.Verdict == checker.Violation:
 		return exitWith(statusViolation, "%s: violation of %s", name, f.Property)
@@ -158,7 +159,7 @@ func historyError(name string, v *checker.Result) error {
 	return verdictError(sim.VerdictOf(f), name+": "+f.Notes[0])
 }
 
-// print writes and flushes a verdict, because the next file may take long. Write errors are reported on exit.
+// print writes a verdict and flushes it, because the next file may take a while. Write errors are reported on exit.
 func (c *checkCmd) print(t *tool, v *fileResult) {
 	switch {
 	case c.JSON:

@@ -16,7 +16,8 @@ import (
 	"ticketing/sim/tool/report"
 )
 
-// checksOf lists the selected checks that can fail, and those of every search.
+// checksOf lists the checks that a search performs: the selected checks that can fail in a scope, followed by the
+// checks that are always on.
 func checksOf(selected spec.Checks) (names []string) {
 	for name, checks := range selected.Named {
 		if checks&^spec.Checks(explore.CannotFail) != 0 {
@@ -26,11 +27,11 @@ func checksOf(selected spec.Checks) (names []string) {
 	return append(names, "server assumptions", "crashes", "livelock")
 }
 
-// searchedInstants says how time bounds every search.
+// searchedInstants tells the user which points in simulated time a search covers.
 const searchedInstants = "only the instants at which something becomes possible, such as a timeout or the earliest " +
 	"end of a delay; those in between are not searched, and the sweep samples them"
 
-// An exploration is the result of one scope.
+// An exploration is the result of model-checking one scope.
 type exploration struct {
 	Scope    string  `json:"scope"`
 	Complete bool    `json:"complete"` // see explore.Report.Complete
@@ -38,20 +39,20 @@ type exploration struct {
 	explore.Report
 	Bounds     explore.Size `json:"bounds"`
 	Checked    []string     `json:"checked"`
-	CannotFail []string     `json:"cannot_fail"` // the selected invariants that no scope can break
+	CannotFail []string     `json:"cannot_fail"` // selected invariants that cannot be violated in any scope
 	Time       string       `json:"time"`        // which instants were searched
 	Goal       string       `json:"goal"`
 	Reached    reach        `json:"reached"`
 	Collision  float64      `json:"collision_probability"`
 
-	Counterexample string `json:"counterexample,omitempty"` // as text; its last line is Command
+	Counterexample string `json:"counterexample,omitempty"` // formatted text, ending with Command
 	Command        string `json:"command,omitempty"`        // reproduces the violation
 
 	spec  sim.Spec
 	stats bool // print the statistics too
 }
 
-// reason says in a few words why x, which has no violation, is not complete.
+// reason returns a short phrase explaining why a search that found no violation is not complete.
 func (x *exploration) reason() string {
 	switch {
 	case x.Limit == explore.LimitStop:
@@ -64,21 +65,21 @@ func (x *exploration) reason() string {
 	return "never evaluated: " + strings.Join(x.Unevaluated, ", ")
 }
 
-// whyUnknown says the same as reason, in a sentence that stands by itself.
+// whyUnknown is like reason, but returns a full sentence for use in an error message.
 func (x *exploration) whyUnknown() string {
 	switch {
 	case x.Limit == explore.LimitMemory:
-		return fmt.Sprintf("the worker process was killed or refused memory after %s; if they have used up the "+
-			"memory, at about 20 bytes each, set --max-states to fewer", report.Plural(x.States, "state"))
+		return fmt.Sprintf("the worker process was killed or ran out of memory after %s; each state takes about "+
+			"20 bytes, so lower --max-states if memory is short", report.Plural(x.States, "state"))
 	case x.Limit != explore.LimitNone:
 		return fmt.Sprintf("not all states were visited (%s)", x.reason())
 	case !x.GoalReached:
 		return fmt.Sprintf("with this client and these bounds, no path reaches the goal (%s)", x.Goal)
 	}
-	return "no path has anything to check for " + strings.Join(x.Unevaluated, ", ")
+	return "no path exercised " + strings.Join(x.Unevaluated, ", ")
 }
 
-// failure returns the error for the violation of x.
+// failure converts x.Violation to an error with an exit status.
 func (x *exploration) failure() error {
 	v := x.Violation
 	return verdictError(v.Verdict, fmt.Sprintf("%s: %v of %s", x.Scope, v.Verdict, v.Property))
@@ -92,7 +93,7 @@ func (x *exploration) print(w io.Writer) {
 		fmt.Fprintf(w, "%s: complete, %s\n", x.Scope, done)
 	case x.Exhausted():
 		fmt.Fprintf(w, "%s: unknown (%s), %s\n", x.Scope, x.reason(), done)
-	case x.Limit == explore.LimitMemory: // The other figures are lost with the process.
+	case x.Limit == explore.LimitMemory: // The worker died, so only the state count is available.
 		fmt.Fprintf(w, "%s: incomplete (%s), %s in %.1f s; see --max-states\n",
 			x.Scope, x.reason(), report.Plural(x.States, "state"), x.Seconds)
 		printSize(w, x.Bounds)
@@ -109,7 +110,7 @@ func (x *exploration) print(w io.Writer) {
 		printCannotFail(w, x.CannotFail)
 		x.printGoal(w)
 		x.Reached.print(w)
-		printRow(w, "collision", "probability %.1e that equal fingerprints hid a state", x.Collision)
+		printRow(w, "collision", "probability %.1e that a fingerprint collision hid a state", x.Collision)
 	}
 	if x.stats {
 		number := report.FormatNumber[uint64]
@@ -120,7 +121,7 @@ func (x *exploration) print(w io.Writer) {
 	fmt.Fprint(w, x.Counterexample)
 }
 
-// printGoal writes the goal of the scope, unless the search has ended before it could tell whether that is reached.
+// printGoal writes whether the scope's goal was reached. It writes nothing if the search stopped too early to tell.
 func (x *exploration) printGoal(w io.Writer) {
 	switch {
 	case x.GoalReached:
@@ -136,7 +137,7 @@ func printCannotFail(w io.Writer, ids []string) {
 	}
 }
 
-// idsOf returns the IDs of a set of invariants. It is not nil, so that JSON shows an empty set as a list.
+// idsOf returns the IDs of the invariants in set. The result is never nil, so an empty set encodes as [] in JSON.
 func idsOf(set rule.Set) []string {
 	ids := []string{}
 	for i := range set.All {
@@ -162,17 +163,17 @@ func printSize(w io.Writer, s explore.Size) {
 	printRow(w, "fault budgets", "%s", listOrNone(budgets))
 }
 
-// printRow writes an indented label and a text, which it wraps.
+// printRow writes an indented label followed by formatted, word-wrapped text.
 func printRow(w io.Writer, label, format string, args ...any) {
 	fmt.Fprint(w, trace.Wrap(fmt.Sprintf("    %-14s ", label)+fmt.Sprintf(format, args...), 19))
 }
 
 func listOrNone(names []string) string { return cmp.Or(strings.Join(names, ", "), "none") }
 
-// A reach names the invariants that the client had a chance to break.
+// A reach lists the invariants that a search exercised, meaning the client had an opportunity to violate them.
 type reach struct {
-	Rules  []string `json:"rules"`  // the basic rules of the protocol
-	Others []string `json:"others"` // the guarantees of the contract, and the rules of the policy
+	Rules  []string `json:"rules"`  // basic protocol rules
+	Others []string `json:"others"` // contract guarantees and policy rules
 }
 
 func reachOf(set rule.Set) reach {
@@ -194,16 +195,16 @@ func (r reach) print(w io.Writer) {
 	printRow(w, "also reached", "%s", listOrNone(r.Others))
 }
 
-// An explorationTotal sums up several scopes.
+// An explorationTotal aggregates the results of several scopes.
 type explorationTotal struct {
-	Scopes    int     `json:"scopes"`    // selected
-	Completed int     `json:"completed"` // of those, the ones that are complete
+	Scopes    int     `json:"scopes"`    // number of scopes selected
+	Completed int     `json:"completed"` // number of scopes whose search is complete
 	Skipped   int     `json:"skipped"`   // large scopes that were not selected
 	States    uint64  `json:"states"`
 	Histories uint64  `json:"histories"`
 	Seconds   float64 `json:"seconds"`
 	Reached   reach   `json:"reached"`
-	Missed    reach   `json:"not_reached"` // of the selected invariants that can fail
+	Missed    reach   `json:"not_reached"` // selected invariants that can fail but were never exercised
 
 	CannotFail []string `json:"cannot_fail"`
 

@@ -13,7 +13,7 @@ import (
 	"ticketing/sim/tool/replay"
 )
 
-// readFile reads at most limit bytes of a file, which may be an endless device.
+// readFile reads at most limit bytes from the named file. The limit guards against devices such as /dev/zero.
 func readFile(name string, limit int64) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -70,8 +70,9 @@ type output struct {
 	isNew bool   // the file must not exist yet
 }
 
-// checkOutputs returns an error if an output has no directory, or would overwrite an input or another output. Commands
-// call it before they do any work. The input "-" stands for stdin, and inputs that name no file are ignored.
+// checkOutputs returns an error if an output's directory is missing, or if writing it would overwrite an input or
+// another output. Commands call it before doing any work. The input "-" means stdin; inputs that are not existing files
+// are ignored.
 func (t *tool) checkOutputs(inputs []string, outputs ...output) error {
 	for i, o := range outputs {
 		if o.name == "" {
@@ -110,7 +111,7 @@ func (o output) check() error {
 	}
 }
 
-// sameFile reports whether two names lead to one existing file, by any path or link.
+// sameFile reports whether a and b refer to the same existing file, following links.
 func sameFile(a, b string) bool {
 	infoA, errA := os.Stat(a)
 	infoB, errB := os.Stat(b)
@@ -130,7 +131,7 @@ func (t *tool) isStdin(name string) bool {
 	return ok && isNamed(f, name)
 }
 
-// isNamed reports whether name leads to the open file f.
+// isNamed reports whether name refers to the open file f.
 func isNamed(f *os.File, name string) bool {
 	open, openErr := f.Stat()
 	named, err := os.Stat(name)
@@ -145,7 +146,7 @@ func checkNew(name string) error {
 	return nil
 }
 
-// saveNew saves a replay file, unless that would overwrite a file.
+// saveNew saves a replay file under the given name. It fails if the file already exists.
 func saveNew(name string, f *replay.File) error {
 	if err := checkNew(name); err != nil {
 		return err

@@ -8,8 +8,8 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// writePage implements --html. For a failure, the page also shows the shrunk counterexample, if that is shorter.
-// command reproduces the original.
+// writePage implements --html. The page shows the original run, plus the shrunk run if it is shorter. command is the
+// command line that reproduces the original run.
 func (c *runCmd) writePage(s *sweep.Session, original, shrunk *replay.File, command string) error {
 	if c.HTML == "" {
 		return nil
@@ -26,7 +26,7 @@ func (c *runCmd) writePage(s *sweep.Session, original, shrunk *replay.File, comm
 		tl.Run.Command = commands[i]
 	}
 	if err := report.WriteFile(c.HTML, r.Write); err != nil {
-		return fmt.Errorf("--html: %w", err)
+		return fmt.Errorf("cannot write the HTML page: %w", err)
 	}
 	return nil
 }

@@ -8,10 +8,12 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-const knownFlagHelp = "Accept the violations in FILE, one ID=SHARE% per line. Fail on others, and on an ID in over " +
-	"three times its share of the seeds. A sweep with an empty file prints the lines. ID,ID,... can stand for a file."
+const knownFlagHelp = "Accept the known violations listed in FILE, one ID=N% per line, where N% is the expected " +
+	"percentage of seeds. A sweep still fails if an ID occurs over three times as often as expected. To generate " +
+	"the lines, sweep with an empty file. You can also pass a comma-separated list of IDs instead of a file."
 
-// loadKnown returns the union of the arguments of --known. An argument that names no file may be a list of IDs.
+// loadKnown loads and merges the --known lists. Each argument is a file name or, if no such file exists, an inline list
+// of failure IDs.
 func loadKnown(args []string) (all spec.Known, err error) {
 	for _, arg := range args {
 		list, err := spec.ParseKnown(arg)

@@ -18,25 +18,25 @@ type listCmd struct {
 }
 
 const faultsHelp = `
---faults takes a list of these names. A unique prefix, such as "reorder", can stand for a group:
+--faults takes a list of these names. Groups can be shortened to a unique prefix, such as "reorder".
   drop=0.2   on in every run; the rate is the probability at each opportunity, from 0 to 1
   drop       on in every run; the seed draws a rate of 0.05, 0.2 or 0.5
   drop=0     never injected
-  others=0   inject nothing but the list, and the faults that those in it come with
-The seed draws whatever is not given. A rate for one fault replaces that of its group. Naming a variant turns
-off those of its family that are not named, and the family gets the highest of their rates. A fault is off
-for a client that lacks what it needs.
+  others=0   inject only the listed faults and any faults they imply
+Unlisted faults vary by seed. A fault's own rate overrides its group's rate. Listing variants of a fault
+disables its other variants, and the fault uses the highest of the listed rates. Faults that do not apply to
+the client are disabled.
 
-Faults come in bursts, typically of a few seconds, with healthy periods between them in which the client has
-to recover. The nemesis takes up to 30 turns in a burst.
+Faults come in bursts, typically a few seconds long, separated by healthy periods in which the client must
+recover. The nemesis, which crashes, pauses and partitions processes, takes up to 30 turns per burst.
 
-Of the first four groups, the summary of a sweep counts the effects, as the trace shows them:
-  reordered replies   a client read them while an earlier request on the connection was unanswered;
-                      that also happens without a fault, when an acquire waits in a queue
-  lost messages       acquires and releases that no node read, and their results that no client read
-  leader changes      elections that another node won
+For the first four groups, the sweep summary counts the effects observed in the trace:
+  reordered replies   replies read while an earlier request on the connection was still unanswered;
+                      this also happens without a fault, when an acquire waits in a queue
+  lost messages       acquires and releases that no node read, and replies to them that no client read
+  leader changes      elections won by a different node
   expired leases      grants that ended without a release
-Of the other groups, it counts what was injected. "Other faults" are those of no group.
+For the remaining groups, it counts injected faults. "Other faults" do not belong to any group.
 
 Even without faults, calls can fail: a seed may draw small limits and short timeouts.
 `
@@ -58,7 +58,7 @@ func (c *listCmd) Run(t *tool) error {
 	return nil
 }
 
-// items calls item for each thing to list.
+// items calls item with the name and description of each entry in the requested list.
 func (c *listCmd) items(item func(name, about string)) {
 	switch c.What {
 	case "scenarios":
@@ -88,7 +88,7 @@ func (c *listCmd) items(item func(name, about string)) {
 	}
 }
 
-// aboutGroup says what a rate for g applies to.
+// aboutGroup describes a fault group by listing the faults that its rate applies to.
 func aboutGroup(g fault.Group) string {
 	var ways, secondary []string
 	for _, f := range g.Ways() {
@@ -100,14 +100,14 @@ func aboutGroup(g fault.Group) string {
 		}
 	}
 
-	about := "A group. Its rate goes to " + strings.Join(ways, " or ") + "."
+	about := "A group. Its rate applies to " + strings.Join(ways, " or ") + "."
 	if secondary != nil {
 		about += " A rate of 0 also turns off " + strings.Join(secondary, ", ") + "."
 	}
 	return about
 }
 
-// aboutFault puts the row of f into words.
+// aboutFault builds a description of f from its row in the fault table.
 func aboutFault(f fault.Fault) string {
 	row := f.Row()
 	about := "Per " + string(row.Per)
@@ -115,17 +115,17 @@ func aboutFault(f fault.Fault) string {
 	case row.Family != fault.None:
 		about = "A variant of " + row.Family.String()
 	case row.Per == fault.Run:
-		about = "For the whole run, at any rate but 0"
+		about = "For the whole run, at any nonzero rate"
 	case row.When != fault.InBursts:
 		about += ", also between bursts"
 	}
 	about += ": " + row.Text + "."
 
 	if f.IsFamily() {
-		about += " A trace names the variant."
+		about += " The trace shows which variant was injected."
 	}
 	if row.After != fault.None {
-		about += fmt.Sprintf(" Comes with %v.", row.After)
+		about += fmt.Sprintf(" Implies %v.", row.After)
 	}
 	if row.Nodes > 0 {
 		about += fmt.Sprintf(" Needs %d nodes.", row.Nodes)
@@ -134,7 +134,7 @@ func aboutFault(f fault.Fault) string {
 		about += fmt.Sprintf(" Needs %s.", row.Needs)
 	}
 	if row.Breaks != "" {
-		about += fmt.Sprintf(" Breaks %s, and strikes only in the scenario of its name.", row.Breaks)
+		about += fmt.Sprintf(" Breaks %s; injected only in the scenario of the same name.", row.Breaks)
 	}
 	return about
 }

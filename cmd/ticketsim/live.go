@@ -28,7 +28,7 @@ import (
 type liveCmd struct {
 	Addr          []string      `required:"" placeholder:"HOST:PORT" help:"Node addresses, as used in leader hints."`
 	SecretFile    string        `help:"File whose first line is the secret (default: TICKETSIM_SECRET, or empty)."`
-	Driver        string        `placeholder:"COMMAND" help:"Call the client of this driver instead of ours."`
+	Driver        string        `placeholder:"COMMAND" help:"Use this driver instead of the built-in client."`
 	For           time.Duration `default:"10s" help:"Duration of the workload."`
 	Proxy         bool          `help:"Inject network faults: delays, splits, resets, half-open connections."`
 	Out           string        `placeholder:"FILE" help:"Write the history to this new file."`
@@ -38,8 +38,8 @@ type liveCmd struct {
 	Keys          int           `default:"4" help:"Number of keys to contend for."`
 	Ops           int           `default:"1,000,000" help:"Stop after this many operations; all are kept in memory."`
 	Seed          uint64        `help:"Seed for the workload and the faults."`
-	DriftPPM      uint32        `name:"drift-ppm" default:"1000" help:"Maximum clock drift of the service."`
-	CheckTimeouts bool          `help:"Require that an acquire times out only while its key may be held."`
+	DriftPPM      uint32        `name:"drift-ppm" default:"1000" help:"The service's maximum clock drift, in ppm."`
+	CheckTimeouts bool          `help:"Report a violation if an acquire times out while its lock is free."`
 	JSON          bool          `name:"json" help:"Print one JSON object."`
 }
 
@@ -71,7 +71,7 @@ func (c *liveCmd) Run(t *tool) error {
 	r, err := c.record(t, o)
 	if r == nil {
 		if out != nil {
-			out.Close() // Windows removes no open file
+			out.Close() // Windows cannot remove an open file
 			os.Remove(c.Out)
 		}
 		return err
@@ -92,11 +92,11 @@ func (c *liveCmd) Run(t *tool) error {
 	return err
 }
 
-// record calls live.Run, shows its progress, and gives its error an exit status.
+// record calls live.Run, displays its progress, and attaches an exit status to any error.
 func (c *liveCmd) record(t *tool, o client.Options) (*live.Result, error) {
 	var p *progress
 	show := func(ops, grants int) {
-		if p == nil { // the time that is left counts from the start of the workload
+		if p == nil { // start the countdown only once the workload is running
 			p = t.begin(work{unit: "operations", limit: c.For})
 		}
 		p.update(uint64(ops), uint64(c.Ops), fmt.Sprintf("%d grants", grants))
@@ -129,9 +129,9 @@ func (c *liveCmd) record(t *tool, o client.Options) (*live.Result, error) {
 func (c *liveCmd) checkFlags() error {
 	switch {
 	case c.Driver != "" && (c.TLS || c.CA != ""):
-		return errors.New("--tls, --ca: not with --driver, which must configure its client's TLS itself")
+		return errors.New("--tls, --ca: not supported with --driver; configure TLS in the driver itself")
 	case c.Driver != "" && c.CheckTimeouts:
-		return errors.New("--check-timeouts: not with --driver, whose timed-out may come from the client's own timer")
+		return errors.New("--check-timeouts: not supported with --driver, which may report client-side timeouts")
 	}
 	for _, b := range []struct {
 		flag            string
@@ -160,7 +160,7 @@ func (c *liveCmd) checkFlags() error {
 
 // clientOptions builds the client configuration from the flags and the environment.
 func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
-	// Warnings are about the service or the secret. They explain why nothing is granted.
+	// Show the client's warnings: they report service or authentication problems that explain a lack of grants.
 	logger := slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	o := client.Options{Addrs: c.Addr, Logger: logger}
 
@@ -196,8 +196,8 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 	return o, nil
 }
 
-// check checks the history and prints the verdict, which also accounts for an outage and for runErr, the error from
-// record. It returns every reason why the run does not pass.
+// check checks the recorded history and prints a verdict. The verdict also reflects any service outage and runErr, the
+// error returned by record. The returned error lists every reason the run did not pass.
 func (c *liveCmd) check(t *tool, r *live.Result, runErr error) error {
 	h := r.History
 	p := t.begin(work{unit: "checking the history"})
@@ -231,7 +231,8 @@ func (c *liveCmd) check(t *tool, r *live.Result, runErr error) error {
 	return errors.Join(err, runErr)
 }
 
-// describeOutage gives the last reply both in the time of the history, and in that of the service's logs.
+// describeOutage describes an outage. It gives the time of the last reply both as an offset into the run, to match the
+// history, and as wall-clock time, to match the service's logs.
 func describeOutage(o *live.Outage) string {
 	if o.LastReply.IsZero() {
 		return fmt.Sprintf("the service stopped answering before its first reply; the last error: %v", o.Err)

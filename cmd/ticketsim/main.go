@@ -4,14 +4,14 @@
 //	ticketsim sweep [--seeds A..B | --for DURATION]   run many seeds, one simulation each
 //	ticketsim run SEED | FILE | DIR                   reproduce a seed, a replay file, or a directory of them
 //	ticketsim report DIR...                           merge the results of sweeps
-//	ticketsim bench                                   measure what outages cost the callers of a client
+//	ticketsim bench                                   measure a client's availability during outages
 //	ticketsim explore [--scope NAME]                  model-check small clusters exhaustively
 //	ticketsim check FILE...                           check recorded histories for linearizability
 //	ticketsim live --addr HOST:PORT,...               test a running service
-//	ticketsim list scenarios|faults|rules|scopes      describe the values of the flags
+//	ticketsim list scenarios|faults|rules|scopes      list the names that flags accept
 //
-// Results go to stdout. Progress, errors and one line for each new finding go to stderr. If the exit status is not 0,
-// the last line gives the reason.
+// Results go to stdout. Progress, errors and a line for each new finding go to stderr. If the exit status is nonzero,
+// the last line on stderr explains why.
 package main
 
 import (
@@ -48,8 +48,8 @@ type cli struct {
 
 	Sweep   sweepCmd   `cmd:"" help:"Run many seeds, one simulation each."`
 	Run     runCmd     `cmd:"" help:"Reproduce a seed, a replay file, or a directory of replay files."`
-	Report  reportCmd  `cmd:"" help:"Merge the results of sweeps from many runs and machines."`
-	Bench   benchCmd   `cmd:"" help:"Measure what outages cost the callers of a client."`
+	Report  reportCmd  `cmd:"" help:"Merge sweep results from multiple runs or machines into a report."`
+	Bench   benchCmd   `cmd:"" help:"Measure a client's availability during outages."`
 	Explore exploreCmd `cmd:"" help:"Model-check small clusters exhaustively."`
 	Check   checkCmd   `cmd:"" help:"Check recorded histories for linearizability."`
 	Live    liveCmd    `cmd:"" help:"Test a running service."`
@@ -64,12 +64,12 @@ var flagGroups = []kong.Group{
 
 // A tool is the environment in which a command runs.
 type tool struct {
-	ctx    context.Context // canceled by the first signal; the cause carries the exit status
+	ctx    context.Context // cancelled by the first signal; the cause carries the exit status
 	stdin  io.Reader
 	out    *bufio.Writer                 // results; run flushes it and reports write errors
 	stderr *terminal                     // progress and errors
 	quiet  bool                          // suppresses progress
-	guests map[sim.Spec]*adapter.Adapter // the other clients that have been opened
+	guests map[sim.Spec]*adapter.Adapter // cache of opened guests and drivers
 	core   *adapter.Adapter              // the client core under test; tests substitute faulty ones
 }
 
@@ -82,7 +82,7 @@ func newTool(client *adapter.Adapter) *tool {
 	stderr := newTerminal(signals.Output(ctx, os.Stderr, io.Discard))
 	stdout := signals.Output(ctx, reserveStdout(), stderr.stderr)
 	if sweep.Debugged() {
-		fmt.Fprintln(stderr, "ticketsim: a debugger is attached, so a fatal error or a hang of the core is not caught")
+		fmt.Fprintln(stderr, "ticketsim: a debugger is attached, so fatal errors and hangs in the core are not caught")
 	}
 	return &tool{
 		ctx:    ctx,
@@ -94,20 +94,20 @@ func newTool(client *adapter.Adapter) *tool {
 	}
 }
 
-// reserveStdout returns the standard output, and makes os.Stdout write to stderr. A print that somebody has added to
-// the simulator or a check then cannot spoil the results, such as JSON.
+// reserveStdout returns the real standard output and redirects os.Stdout to stderr, so that debug prints in the
+// simulator or a checker cannot corrupt results such as JSON.
 func reserveStdout() io.Writer {
 	stdout := *os.Stdout
-	*os.Stdout = *os.Stderr // A logger may have kept the pointer, so it is not enough to assign another.
+	*os.Stdout = *os.Stderr // Overwrite in place, because a logger may already hold the pointer.
 	return &stdout
 }
 
-// invocation returns how the user can start this program again from the current directory.
+// invocation returns the shell command that runs this program from the current directory.
 func invocation() string {
 	if _, err := os.Stat("cmd/ticketsim"); err == nil {
 		return report.Program
 	}
-	if info, ok := debug.ReadBuildInfo(); ok && strings.Contains(os.Args[0], "go-build") { // go run, in another module
+	if info, ok := debug.ReadBuildInfo(); ok && strings.Contains(os.Args[0], "go-build") { // "go run" in another module
 		return "go run " + info.Path
 	}
 	return os.Args[0]
@@ -135,7 +135,10 @@ func (t *tool) command(args []string) error {
 	var c cli
 	exited := false // set by --help and --version
 	options := append(numberMappers, kong.Name("ticketsim"), kong.Description(description),
-		kong.Vars{"checks": checksFlagHelp, "faults": faultsFlagHelp, "known": knownFlagHelp, "shard": shardFlagHelp},
+		kong.Vars{
+			"checks": checksFlagHelp, "client": clientFlagHelp, "faults": faultsFlagHelp,
+			"known": knownFlagHelp, "shard": shardFlagHelp,
+		},
 		kong.ExplicitGroups(flagGroups),
 		kong.Bind(t), kong.Writers(t.out, t.stderr), kong.Exit(func(int) { exited = true }))
 	k, err := flags.Parse(kong.Must(&c, options...), args)

@@ -12,7 +12,7 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// numberMappers make integer flags accept the notations of sweep.ParseNumber, such as 10,000 and 1e6.
+// numberMappers let integer flags accept any format supported by sweep.ParseNumber, such as 10,000 or 1e6.
 var numberMappers = []kong.Option{
 	kong.KindMapper(reflect.Int, kong.MapperFunc(decodeNumber)),
 	kong.KindMapper(reflect.Int64, kong.MapperFunc(decodeNumber)),
@@ -44,7 +44,7 @@ func decodeNumber(ctx *kong.DecodeContext, target reflect.Value) error {
 	return fmt.Errorf("%s is out of range", text)
 }
 
-// A jobsFlag is the value of --jobs: how much runs in parallel, or 0 for the default.
+// A jobsFlag is the value of --jobs: the number of parallel workers, or 0 for the default.
 type jobsFlag int
 
 // Validate is the kong hook that checks the value.
@@ -55,5 +55,5 @@ func (n jobsFlag) Validate() error {
 	return nil
 }
 
-// workers returns the value of the flag, which by default is the number of CPUs.
+// workers returns the number of workers to use, defaulting to the number of CPUs.
 func (n jobsFlag) workers() int { return cmp.Or(int(n), runtime.GOMAXPROCS(0)) }

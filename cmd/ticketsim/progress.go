@@ -78,7 +78,7 @@ func (p *progress) update(done, total uint64, note string) {
 	p.note = note
 }
 
-// track is update without a note.
+// track is like update, but without a note.
 func (p *progress) track(done, total uint64) { p.update(done, total, "") }
 
 // A trackedReader reports the number of bytes read as progress.
@@ -134,7 +134,8 @@ func (p *progress) text(took time.Duration) string {
 	return fmt.Sprintf("%s, %s %v left", line, qualifier, time.Duration(seconds+0.5)*time.Second)
 }
 
-// formatRate returns n per second, as in "1,076". A rate below 10 has decimals, as in "2.5" and "0.042".
+// formatRate formats n/took as a rate per second, such as "1,076". Rates below 10 include decimals, such as "2.5" or
+// "0.042".
 func formatRate(n uint64, took time.Duration) string {
 	rate := float64(n) / max(took.Seconds(), 1e-9)
 	if rate == 0 || rate >= 10 {

@@ -14,14 +14,14 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// reportCmd merges the results of sweeps. Each directory counts with the build of its latest sweep.
+// reportCmd merges sweep results. In each directory, it counts only the seeds run by the most recent build.
 type reportCmd struct {
-	Dirs   []string   `arg:"" name:"dir" help:"Directories with results of sweep --out."`
+	Dirs   []string   `arg:"" name:"dir" help:"Directories written by 'sweep --out'."`
 	Out    string     `placeholder:"DIR" help:"Write the report files to DIR (default: the first directory)."`
-	Night  nightFlag  `placeholder:"NAME" help:"Demand every shard of this night (default: of the latest)."`
-	Client clientFlag `placeholder:"./PACKAGE" help:"The client that was swept, to draw the pages of its findings."`
-	Driver string     `placeholder:"COMMAND" help:"Likewise, the driver that was swept."`
-	Known  []string   `sep:"none" placeholder:"FILE" help:"Accept exactly these violations (default: as swept)."`
+	Night  nightFlag  `placeholder:"ID" help:"Require all shards of this nightly run (default: the latest)."`
+	Client clientFlag `placeholder:"./PACKAGE" help:"Client that was swept; needed to visualize its findings."`
+	Driver string     `placeholder:"COMMAND" help:"Driver that was swept; needed to visualize its findings."`
+	Known  []string   `sep:"none" placeholder:"FILE" help:"Override the sweeps' lists of known violations."`
 	summaryFlags
 	Probes bool `help:"Print the hit count of every coverage probe."`
 	JSON   bool `name:"json" help:"Print one JSON object per scenario."`
@@ -29,7 +29,7 @@ type reportCmd struct {
 
 // Run implements "ticketsim report".
 func (c *reportCmd) Run(t *tool) error {
-	// Whatever keeps this report from being written, an earlier one must not stay in its place.
+	// Remove the old report first, so that it cannot be mistaken for the new one if this command fails.
 	c.Out = cmp.Or(c.Out, c.Dirs[0])
 	removeErr := report.Remove(c.Out)
 	r, err := c.read(t)
@@ -38,7 +38,7 @@ func (c *reportCmd) Run(t *tool) error {
 	}
 
 	if i := slices.IndexFunc(r.Findings, c.canRun); i >= 0 {
-		// If this fails, the report is still written, without the pages of the findings.
+		// If the session cannot be opened, write the report anyway, without the per-finding pages.
 		if r.Session, err = t.session(r.Findings[i].Example.Spec, c.named()); err == nil {
 			defer r.Session.Close()
 		}
@@ -99,23 +99,23 @@ func checkReport(ctx context.Context, r *report.Report) (err error) {
 		err = errors.Join(err, stepError(step))
 	}
 	for _, dir := range r.Unfinished {
-		err = errors.Join(err, exitWith(statusUnknown, "%s: the sweep did not finish, or ran no seed", dir))
+		err = errors.Join(err, exitWith(statusUnknown, "%s: the sweep did not finish or ran no seeds", dir))
 	}
 	for _, dir := range r.Stale {
 		err = errors.Join(err, exitWith(statusUnknown,
-			"%s has a failure, and no sweep of this night: sweep into it again, or remove it", dir))
+			"%s contains a failure but was not swept in this nightly run: sweep into it again or remove it", dir))
 	}
 	return errors.Join(err, checkFindings(r.Findings, ran))
 }
 
-// canRun reports whether f fails, with the client that the user has named or, by default, a built-in one.
+// canRun reports whether f still fails and the flags permit running its client.
 func (c *reportCmd) canRun(f sweep.Finding) bool {
 	return f.Fails() && c.named().permit(f.Example.Spec) == nil
 }
 
 func (c *reportCmd) named() clientFlags { return clientFlags{Client: c.Client, Driver: c.Driver} }
 
-// stepError returns an error unless the step has passed.
+// stepError converts the outcome of a CI step to an error with an exit status. It returns nil if the step passed.
 func stepError(step report.Step) error {
 	switch s := status(step.Status); s {
 	case statusPassed:
@@ -128,7 +128,7 @@ func stepError(step report.Step) error {
 	return exitWith(statusInternal, "%v", step)
 }
 
-// find returns the directories of all sweeps, and all steps, at any depth under the given directories.
+// find searches c.Dirs recursively and returns all sweep directories and CI step results.
 func (c *reportCmd) find() (sweeps []string, steps []report.Step, err error) {
 	for _, dir := range c.Dirs {
 		before := len(sweeps) + len(steps)
@@ -147,7 +147,7 @@ func (c *reportCmd) find() (sweeps []string, steps []report.Step, err error) {
 			return nil, nil, err
 		}
 		if len(sweeps)+len(steps) == before {
-			return nil, nil, fmt.Errorf("%s contains no results of sweep --out", dir)
+			return nil, nil, fmt.Errorf("%s contains no results from sweep --out", dir)
 		}
 	}
 	return sweeps, steps, nil
@@ -201,11 +201,11 @@ func (c *reportCmd) write(t *tool, r *report.Report) error {
 // gapError returns the error for the shards or seeds that are missing from the results.
 func gapError(g sweep.Gap) (err error) {
 	if len(g.Absent) == 0 && len(g.Missing) == 0 {
-		return exitWith(statusUnknown, "no sweep has results for the night %s", g.Night)
+		return exitWith(statusUnknown, "no results for nightly run %s", g.Night)
 	}
 	name := g.Label()
 	if g.Night != "" {
-		name += fmt.Sprintf(" in the night %s, which %s has begun", g.Night, g.Dir)
+		name += fmt.Sprintf(" in nightly run %s, found in %s", g.Night, g.Dir)
 	}
 	if len(g.Absent) > 0 {
 		err = exitWith(statusUnknown, "%s: no results for shard %s", name, formatList(g.Absent))

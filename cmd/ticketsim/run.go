@@ -26,24 +26,24 @@ import (
 type runCmd struct {
 	Target string `arg:"" name:"seed|file|dir" help:"A seed, a replay file, or a directory of replay files."`
 
-	Shrink       bool       `help:"Shrink the failure and print the shortest counterexample that is found."`
+	Shrink       bool       `help:"Shrink the failure and print the shortest counterexample found."`
 	ShrinkEffort effortFlag `placeholder:"N" help:"Like --shrink, but search up to N times as long."`
 	HTML         string     `name:"html" placeholder:"FILE" help:"Write an HTML page that visualizes the run."`
 	Record       string     `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
 	Trace        bool       `help:"Print every event."`
 	specFlags
 
-	Stacks  bool   `group:"output" help:"Print the stacks of a guest's goroutines at the step of the violation."`
-	Repeat  bool   `group:"output" help:"Check that the run is deterministic, by repeating it up to 86 times."`
-	History string `group:"output" placeholder:"FILE" help:"Write the calls and returns, for 'ticketsim check'."`
-	Bisect  bool   `group:"output" help:"Exit as git bisect run expects: 0 passes, 1 still fails, 125 untestable."`
+	Stacks  bool   `group:"output" help:"Print a Go guest's goroutine stacks at the failing step."`
+	Repeat  bool   `group:"output" help:"Check that the run is deterministic by repeating it up to 86 times."`
+	History string `group:"output" placeholder:"FILE" help:"Write the call history to FILE for 'ticketsim check'."`
+	Bisect  bool   `group:"output" help:"Use exit statuses for 'git bisect run': 0 good, 1 bad, 125 skip."`
 	JSON    bool   `group:"output" name:"json" help:"Print JSON lines; see go doc ./sim/tool/report/timeline."`
 }
 
-// An effortFlag is the value of --shrink-effort, or 0 if that is absent.
+// An effortFlag is the value of --shrink-effort, or 0 if the flag is not set.
 type effortFlag int
 
-// effortMax keeps the budget far from an overflow. It lasts for months.
+// effortMax caps --shrink-effort so that the step budget cannot overflow. It still allows months of shrinking.
 const effortMax = 1_000_000
 
 // Validate is the kong hook that checks the value.
@@ -97,7 +97,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 		return err
 	}
 	err = context.Cause(t.ctx)
-	if !c.Bisect || r.State.Fails() { // A bisection follows only the file's own failure.
+	if !c.Bisect || r.State.Fails() { // When bisecting, ignore unrelated failures found by fuzzing.
 		err = errors.Join(replayError(&r.Replayed), err)
 	}
 
@@ -116,13 +116,13 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	return err
 }
 
-// examine implements --html and --shrink for the run that has decided r, and adds the events of the result to r.
+// examine applies --html and --shrink to the run recorded in r, then collects the events to display.
 func (c *runCmd) examine(t *tool, s *sweep.Session, r *runReport) (err error) {
 	file := r.Replayed.File
 	shrunk := file
 	if c.Shrink || c.HTML != "" {
 		s.ShrinkEffort = int(c.ShrinkEffort)
-		shrunk, r.shrinkNote, err = t.shrink(s, file) // The page can do without a shrunk run.
+		shrunk, r.shrinkNote, err = t.shrink(s, file) // An error is fatal only with --shrink.
 	}
 	if err := c.writePage(s, file, shrunk, r.Command); err != nil {
 		return err
@@ -136,7 +136,7 @@ func (c *runCmd) examine(t *tool, s *sweep.Session, r *runReport) (err error) {
 		return fmt.Errorf("--shrink: %w", err)
 	default:
 		if shrunk.Step < file.Step {
-			shrunk.Comment = "" // That of a replay file describes the longer run.
+			shrunk.Comment = "" // The file's comment describes the original run.
 		}
 		r.originalSteps = file.Step
 		file = shrunk
@@ -149,7 +149,7 @@ func (c *runCmd) examine(t *tool, s *sweep.Session, r *runReport) (err error) {
 	return nil
 }
 
-// shrinkFlag returns what has to be appended to a command to get the same shrunk run.
+// shrinkFlag returns the flag to append to a command line to reproduce the same shrunk run.
 func (c *runCmd) shrinkFlag() string {
 	if c.ShrinkEffort > 0 {
 		return fmt.Sprint(" --shrink-effort ", c.ShrinkEffort)
@@ -157,7 +157,7 @@ func (c *runCmd) shrinkFlag() string {
 	return " --shrink"
 }
 
-// needsEvents reports whether a flag asks for more than the summary of a run that passes.
+// needsEvents reports whether any flag requires collecting events even if the run passes.
 func (c *runCmd) needsEvents() bool {
 	return c.Trace || c.Stacks || c.JSON || c.History != "" || c.Record != ""
 }
@@ -173,7 +173,7 @@ func (c *runCmd) writeHistory(h *model.History) error {
 	return nil
 }
 
-// shrink calls s.Shrink and shows its progress. The note says why there may be a shorter run, or is empty.
+// shrink calls s.Shrink and displays its progress. If a shorter run may still exist, note explains why.
 func (t *tool) shrink(s *sweep.Session, f *replay.File) (shrunk *replay.File, note string, err error) {
 	p := t.begin(work{unit: "shrink steps", atMost: true})
 	defer p.end()
@@ -182,7 +182,8 @@ func (t *tool) shrink(s *sweep.Session, f *replay.File) (shrunk *replay.File, no
 	return shrunk, end.Note(s.ShrinkEffort), err
 }
 
-// decide runs the target, and fills in the outcome of r. It returns a session for the client of the target.
+// decide runs the target seed or replay file and stores the outcome in r. It returns the session it used, which the
+// caller must close.
 func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 	if seed, err := sweep.ParseNumber(c.Target); err == nil {
 		return c.decideSeed(t, seed, r)
@@ -195,7 +196,7 @@ func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.Driver != "" && file.Driver != "" && c.Driver != file.Driver { // such as a working copy with a fix
+	if c.Driver != "" && file.Driver != "" && c.Driver != file.Driver { // for example, to try out a fixed driver
 		fmt.Fprintf(t.stderr, "ticketsim: recorded with the driver %.200q; running %q\n", file.Driver, c.Driver)
 		if err := file.Set("driver", c.Driver); err != nil {
 			return nil, fmt.Errorf("--driver: %w", err)
@@ -216,7 +217,7 @@ func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 	return s, nil
 }
 
-// replay runs file, which was loaded from r.File, and sets the outcome and the command of r.
+// replay runs file, which was loaded from r.File, and stores the outcome and the reproduction command in r.
 func (c *runCmd) replay(s *sweep.Session, file *replay.File, known spec.Known, r *runReport) error {
 	var flags []string
 	for _, arg := range c.Known {
@@ -277,9 +278,10 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 	return s, nil
 }
 
-// runSeed runs a seed, and records its draws unless the run is long and no flag needs them.
+// runSeed runs a seed and records its random draws. It skips recording a long run unless a flag requires it.
 func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runReport) (*replay.File, sim.Result, error) {
-	// The core can leak state within its process. So the repetitions come first, as when a sweep examines a finding.
+	// Apply --repeat to the very first run, as a sweep does when it examines a finding. A buggy core can leak state
+	// between runs in the same process, so an earlier run could change the result.
 	first, err := s.Run(seed, sim.Config{Spec: spec, FailFast: true, Repeat: c.Repeat, Start: func(h *trace.Header) {
 		r.timeline = &timeline.Timeline{Run: timeline.Run{Parameters: h.Parameters}}
 	}})
@@ -289,12 +291,12 @@ func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runRep
 
 	isShort := first.Steps <= timeline.StepsMax
 	willShrink := first.Fails() && (c.Shrink || c.HTML != "")
-	isCutOff := first.Property == property.AdapterError // A recording would have only some of the draws.
+	isCutOff := first.Property == property.AdapterError // A recording would be incomplete.
 	if isCutOff || property.NeedsRepeat(first.Property) || !isShort && !willShrink && c.Record == "" {
 		return replay.OfSeed(&first), first, nil
 	}
 
-	// The recording is a second run of the seed. If it differs from the first, neither says what the seed does.
+	// Recording runs the seed a second time. If the two runs differ, neither result can be trusted on its own.
 	file, second, err := replay.Record(s, seed, sim.Config{Spec: spec})
 	if err == nil && !first.SameRun(&second) {
 		if res := s.Reconcile(first, second); res.ID() != second.ID() {
@@ -304,18 +306,18 @@ func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runRep
 	return file, second, err
 }
 
-// show runs file, which is the run that has decided r or its shrunk form, and collects the events that the flags ask
-// for. Of all the runs of a command, this is the one whose prints appear, and in which a debugger stops.
+// show replays file, which holds the reported run or its shrunk form, and collects the events requested by the flags. A
+// command may run many simulations, but only this one displays debug prints and stops at breakpoints.
 func (c *runCmd) show(t *tool, s *sweep.Session, file *replay.File, r *runReport) {
-	// A print or a breakpoint may be in code that only the repetitions call, such as CopyFrom.
+	// Honor --repeat, because a print or breakpoint may be in code that only repetitions reach, such as CopyFrom.
 	config := sim.Config{Repeat: c.Repeat && s.HidesRuns()}
-	if file.Seeded && c.History == "" && file.Verdict == sim.Pass { // A verdict can rest on any earlier event.
+	if file.Seeded && c.History == "" && file.Verdict == sim.Pass { // A failure may depend on any earlier event.
 		config.EventsFrom = max(0, r.Result.Steps-timeline.StepsMax)
 	}
 
 	recorder := timeline.NewRecorder(file)
 	onPrint := func(line trace.LogLine) {
-		// A trace has only the first run, and the steps start again in a repetition.
+		// The trace covers only the first run. A lower step number means that a repetition has started.
 		if c.Trace && line.Step >= recorder.Step() {
 			recorder.Log(line)
 		} else {
@@ -323,7 +325,7 @@ func (c *runCmd) show(t *tool, s *sweep.Session, file *replay.File, r *runReport
 		}
 	}
 	again, res, _ := file.Replay(s.Showing(onPrint), recorder.Config(config))
-	// With a client that is not deterministic, this run may end in another way. No failure may get lost by that.
+	// A nondeterministic client may produce a different result this time. Report a failure if either run failed.
 	if file.Seeded && !r.Fails() && !res.Fails() && res.Hash != r.Result.Hash {
 		res = s.Reconcile(r.Result, res)
 	}
@@ -349,17 +351,17 @@ func (c *runCmd) show(t *tool, s *sweep.Session, file *replay.File, r *runReport
 	}
 }
 
-// streamTrace runs file once more, and passes all its events and prints to show.
+// streamTrace replays file and passes every event and debug print to show.
 func streamTrace(s *sweep.Session, file *replay.File, show func(timeline.Event)) {
 	onEvent := func(e *trace.Event) { show(timeline.Detail(e)) }
 	runner := s.Showing(func(line trace.LogLine) { onEvent(line.Event()) })
-	if sweep.Debugged() { // The debugger has already stopped in this run, and its prints have appeared.
+	if sweep.Debugged() { // Avoid hitting the same breakpoints and printing the same output twice.
 		runner = s
 	}
-	_, _, _ = file.Replay(runner, sim.Config{Event: onEvent}) // The outcome is known by now.
+	_, _, _ = file.Replay(runner, sim.Config{Event: onEvent}) // The outcome is already known.
 }
 
-// showPrint passes on a line that a run has printed, apart from a trace.
+// showPrint writes a line of a run's debug output to stderr, prefixed with its step number.
 func (t *tool) showPrint(line trace.LogLine) {
 	fmt.Fprintf(t.stderr, "step %d: %s\n", line.Step, line.Text)
 }

@@ -98,7 +98,7 @@ func (c *runCmd) replayFile(t *tool, known spec.Known, r *runReport) error {
 	}
 	r.Build = s.Build()
 	if s.HidesRuns() {
-		_, _, _ = r.Replayed.File.Replay(s.Showing(t.showPrint), sim.Config{}) // The outcome is known by now.
+		_, _, _ = r.Replayed.File.Replay(s.Showing(t.showPrint), sim.Config{}) // The outcome is already known.
 	}
 	return replayError(&r.Replayed)
 }

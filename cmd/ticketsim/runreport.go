@@ -23,17 +23,17 @@ import (
 type runReport struct {
 	File string `json:"file,omitempty"` // name of the replay file; empty for a seed
 	sweep.Replayed
-	Build   sim.Hash `json:"build,omitempty"` // the build that has run it
+	Build   sim.Hash `json:"build,omitempty"` // build that produced this result
 	Command string   `json:"command"`         // command line that reproduces the run
 
 	seeded        bool // the replay file holds only a seed
-	traced        bool // --trace
+	traced        bool // whether --trace is set
 	timeline      *timeline.Timeline
 	history       *model.History
 	shown         []*timeline.Event               // events to print
-	stream        func(show func(timeline.Event)) // runs again, for a trace that is too long to keep; or nil
+	stream        func(show func(timeline.Event)) // replays a trace too long to keep in memory; may be nil
 	originalSteps int64                           // length of the run before shrinking; 0 without --shrink
-	shrinkNote    string                          // why there may be a shorter run than the shrunk one; may be empty
+	shrinkNote    string                          // why a shorter run may still exist; may be empty
 }
 
 // replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
@@ -48,8 +48,9 @@ func replayError(r *sweep.Replayed) error {
 	return err
 }
 
-// bisectError maps err to the exit statuses of git bisect run. A build is skipped if it says nothing about the recorded
-// failure: it fails in a different way, or the file holds only a seed that passes.
+// bisectError maps err to the exit status that "git bisect run" expects. It skips a build if the result is
+// inconclusive: either the run fails in a different way, or it passes but the file contains only a seed, which may
+// produce an unrelated run on this build.
 func bisectError(r *runReport, err error) error {
 	s, reason := statusOf(err)
 	switch {
@@ -71,7 +72,7 @@ func (r *runReport) record(s *sweep.Session, file string) error {
 		r.Replayed.File.Comment = r.timeline.Text()
 	}
 	if err := saveNew(file, r.Replayed.File); err != nil {
-		return fmt.Errorf("--record: %w", err)
+		return fmt.Errorf("cannot save the replay file: %w", err)
 	}
 	r.Command = report.ReplayCommand(file, r.Result.Spec)
 	return nil
@@ -84,17 +85,17 @@ func (r *runReport) print(w io.Writer) {
 		verdict += report.AtCommit(report.Commit(r.Result.Spec))
 	}
 	fmt.Fprintf(w, "%s, %s", verdict, report.Plural(r.Result.Steps, "step"))
-	if !r.Result.Crashed() { // The totals of a crashed run are lost with its process.
+	if !r.Result.Crashed() { // A crashed worker process cannot report its totals.
 		fmt.Fprintf(w, ", %s, hash %v", report.Plural(r.Result.Ops, "operation"), r.Result.Hash)
 	}
-	if r.File == "" && r.Fails() { // Whoever gets this seed needs the same code to see the failure.
+	if r.File == "" && r.Fails() { // A seed reproduces a failure only with the same code.
 		fmt.Fprintf(w, ", build %v", r.Build)
 	}
 	fmt.Fprintln(w)
 	r.printDetails(w)
 }
 
-// printDetails writes what follows the verdict.
+// printDetails writes the part of the report that follows the verdict line.
 func (r *runReport) printDetails(w io.Writer) {
 	failed := r.Fails()
 	if failed {
@@ -145,7 +146,7 @@ func (r *runReport) printDetails(w io.Writer) {
 	}
 }
 
-// faultsText names the kinds of faults in a run.
+// faultsText returns the names of the injected faults, joined by "and".
 func faultsText(injected *fault.Set) string {
 	var names []string
 	for f, has := range injected {
@@ -156,7 +157,7 @@ func faultsText(injected *fault.Set) string {
 	return cmp.Or(strings.Join(names, " and "), "no fault")
 }
 
-// verdict names the seed or replay file and its outcome.
+// verdict returns a line that identifies the seed or replay file and gives its outcome.
 func (r *runReport) verdict() string {
 	if r.File == "" {
 		return fmt.Sprintf("seed %d of %s: %v", r.Result.Seed, r.Result.Label(), r.Result.Verdict)
@@ -167,9 +168,9 @@ func (r *runReport) verdict() string {
 	return fmt.Sprintf("%s: %s (%s)", r.File, r.State, r.Why)
 }
 
-// printTested writes what the run of a seed tested, and the parameters that the seed drew.
+// printTested writes a run's summary and its randomly chosen parameters.
 func printTested(w io.Writer, res *sim.Result, params []trace.Parameter) {
-	if res.Summary.Runs() > 0 { // a run that hangs has none
+	if res.Summary.Runs() > 0 { // a hung run has no summary
 		fmt.Fprint(w, report.DetailsText(res.Spec, &res.Summary))
 	}
 	fmt.Fprint(w, "parameters:\n", report.ParametersText(params))

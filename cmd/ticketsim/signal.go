@@ -10,17 +10,17 @@ import (
 	"ticketing/cmd/internal/signals"
 )
 
-// Timing of the shutdown that the first signal starts. Tests change it.
+// Shutdown timeouts, measured from the first signal. They are variables so that tests can override them.
 var (
-	// A second signal kills the process, unless it arrives within this time. One Ctrl-C can be delivered twice: by the
-	// terminal, and by a script that forwards signals.
+	// A second signal kills the process only after this grace period, because a single Ctrl-C can be delivered twice:
+	// once by the terminal and once by a wrapper script that forwards signals.
 	secondSignalAfter = time.Second
 
-	// After this time the process exits even if it is blocked, for example because its output is not read.
+	// After this timeout the process exits even if it is blocked, for example on writing to a full pipe.
 	signalTimeout = 5 * time.Second
 )
 
-// untilSignal returns a context that the first shutdown signal cancels. Its cause carries the exit status.
+// untilSignal returns a context that is cancelled by the first shutdown signal. Its cause carries the exit status.
 func untilSignal() context.Context {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	received := make(chan os.Signal, 1)

@@ -101,7 +101,7 @@ func TestRemovedOutputDirectory(t *testing.T) {
 		program, line, stdout string
 		want                  status
 	}{
-		{"ticketsim", "seeds", "none failed, but something else did", statusUsage},
+		{"ticketsim", "seeds", "none failed, but see the error below", statusUsage},
 		{"ticketbad", "found ", `ticketbad run \d+ `, statusViolation},
 	} {
 		s := startSweep(t, "exec "+c.program+" sweep --out out", c.line)

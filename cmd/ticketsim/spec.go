@@ -18,7 +18,7 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// specFlags are the flags that say what to run. Each is the [spec.Setting] of the same name.
+// specFlags select what to simulate. Each flag corresponds to the [spec.Setting] of the same name.
 type specFlags struct {
 	clientFlags
 	Known []string `sep:"none" placeholder:"FILE" help:"${known}"`
@@ -26,24 +26,25 @@ type specFlags struct {
 	simulationFlags `group:"simulation"`
 }
 
-// simulationFlags are those of the specFlags that most users never need.
+// simulationFlags are advanced flags, which --help lists under a separate heading.
 type simulationFlags struct {
-	Scenario string   `placeholder:"NAME" help:"See 'ticketsim list scenarios' (default mix)."`
+	Scenario string   `placeholder:"NAME" help:"Scenario to run (default mix); see 'ticketsim list scenarios'."`
 	Faults   []string `sep:"none" placeholder:"LIST" help:"${faults}"`
 	Checks   []string `sep:"none" placeholder:"LIST" help:"${checks}"`
 
-	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes (default: drawn from the seed)."`
-	Clients string `placeholder:"N" help:"Simulate 1 to 4 clients (default: drawn from the seed)."`
-	Keys    string `placeholder:"N" help:"Contend for 1 to 1000 keys (default: drawn from the seed)."`
-	Callers string `placeholder:"N" help:"Run 1 to 1000 concurrent callers per client (default: drawn from the seed)."`
-	Ops     string `placeholder:"N" help:"Make about N acquires and releases, up to 1000000 (default: drawn)."`
+	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes (default: varies by seed)."`
+	Clients string `placeholder:"N" help:"Simulate 1 to 4 clients (default: varies by seed)."`
+	Keys    string `placeholder:"N" help:"Contend for 1 to 1000 keys (default: varies by seed)."`
+	Callers string `placeholder:"N" help:"Run 1 to 1000 concurrent callers per client (default: varies by seed)."`
+	Ops     string `placeholder:"N" help:"Run about N operations, up to 1000000 (default: varies by seed)."`
 }
 
-const checksFlagHelp = "Of linearizability,contract,policy (default all), or rule names."
+const checksFlagHelp = "Comma-separated checks to run: linearizability, contract, policy, or individual rule names " +
+	"(default: all)."
 
-const faultsFlagHelp = "For example drop=0.2,leader-change,net.split=0. A name turns a fault or a group on, " +
-	"=RATE sets its probability per message, call or turn (see 'ticketsim list faults'), =0 turns it off, and " +
-	"others=0 turns off all the rest. What is not given is drawn from the seed."
+const faultsFlagHelp = "Faults to inject, such as drop=0.2,leader-change,net.split=0. NAME enables a fault or " +
+	"group, NAME=RATE sets its probability per message, call or nemesis turn, and NAME=0 disables it. Unlisted " +
+	"faults vary by seed unless you add others=0. See 'ticketsim list faults'."
 
 // spec validates the flags and returns their values.
 func (f *specFlags) spec() (sim.Spec, error) {
@@ -74,19 +75,20 @@ func (f *specFlags) spec() (sim.Spec, error) {
 	return s, fmt.Errorf("--scenario: unknown scenario %q; see 'ticketsim list scenarios'", s.Scenario)
 }
 
-// namedChecks returns the items of --checks one by one. A Spec merges them, and so loses "policy" in "contract,policy"
-// and "orphan" in "contract,orphan".
+// namedChecks returns each item of --checks separately. A Spec keeps only their union, so it cannot distinguish
+// "contract,orphan" from "contract".
 func (f *specFlags) namedChecks() (named []spec.Checks) {
 	for name := range strings.SplitSeq(strings.Join(f.Checks, ","), ",") {
 		var checks spec.Checks
-		if checks.UnmarshalText([]byte(name)) == nil { // Only an absent flag fails, because spec has validated it.
+		if checks.UnmarshalText([]byte(name)) == nil { // Already validated, so this fails only if the flag is unset.
 			named = append(named, checks)
 		}
 	}
 	return named
 }
 
-// checkApplicable returns an error if --checks or --faults names something that cannot apply to the client of s.
+// checkApplicable returns an error if --checks or --faults names a check or fault that does not apply to the client
+// specified by s.
 func (f *specFlags) checkApplicable(t *tool, s sim.Spec) error {
 	a, err := t.client(s, f.clientFlags)
 	if err != nil {
@@ -103,26 +105,29 @@ func (f *specFlags) checkApplicable(t *tool, s sim.Spec) error {
 	return nil
 }
 
-// clientFlags are the two ways to name a client.
+// clientFlags select the client under test. The two flags are mutually exclusive.
 type clientFlags struct {
-	Client clientFlag `xor:"c" placeholder:"core|full|./PACKAGE" help:"Our core (default), our whole client, or yours."`
-	Driver string     `xor:"c" placeholder:"COMMAND" help:"A client in any language; see sim/drivers."`
+	Client clientFlag `xor:"c" placeholder:"core|full|./PACKAGE" help:"${client}"`
+	Driver string     `xor:"c" placeholder:"COMMAND" help:"Test a client in any language; see sim/drivers."`
 }
 
-// permit returns an error unless the client of s is the one that the user has named or, by default, a built-in one. A
-// Spec may come from anybody's file, so it alone never gets a package compiled or a command started.
+const clientFlagHelp = "Client to test: the built-in client's state machine (core, the default), the entire " +
+	"built-in client (full), or your own Go package."
+
+// permit returns an error unless s specifies the client named on the command line, or a built-in client if none was
+// named. A Spec may come from an untrusted file, so it must never be enough to compile a package or run a command.
 func (f clientFlags) permit(s sim.Spec) error {
-	named, _ := sim.Spec{Client: string(f.Client), Driver: f.Driver}.Canonical() // Kong permits only one of the two.
+	named, _ := sim.Spec{Client: string(f.Client), Driver: f.Driver}.Canonical() // Kong rejects setting both.
 	absent := f == clientFlags{}
 	switch name := s.ClientName(); {
 	case s.OnlyClient() == named.OnlyClient():
 		return nil
 	case s.Driver != "":
-		return fmt.Errorf("recorded with the driver %.200q: to run that command, name it with --driver", name)
+		return fmt.Errorf("recorded with the driver %.200q: to run that command, pass it with --driver", name)
 	case absent && isBuiltIn(name):
 		return nil
 	case absent:
-		return fmt.Errorf("recorded with the client %.200q: to compile and run it, name it with --client", name)
+		return fmt.Errorf("recorded with the client %.200q: to compile and run it, pass it with --client", name)
 	case f.Driver != "":
 		return fmt.Errorf("--driver: recorded with the client %.200q, not with a driver", name)
 	default:
@@ -133,7 +138,8 @@ func (f clientFlags) permit(s sim.Spec) error {
 // A clientFlag is the value of --client. It is empty if the flag is absent.
 type clientFlag string
 
-// UnmarshalText accepts a built-in client or a directory. It cleans the path, which names the client in files.
+// UnmarshalText accepts a built-in client name or a directory. It normalizes the path because saved results identify
+// the client by its path.
 func (c *clientFlag) UnmarshalText(text []byte) error {
 	name := filepath.ToSlash(string(text))
 	switch {
@@ -153,8 +159,8 @@ func (c *clientFlag) UnmarshalText(text []byte) error {
 
 func isBuiltIn(client string) bool { return client == spec.Core || client == wasm.Full }
 
-// client returns the client of s, which it compiles if necessary. The flags must permit it. The core has its worker
-// processes even under a debugger; see [sweep.Debuggable].
+// client returns the client specified by s, compiling it if necessary. It fails if the flags do not permit that client.
+// The returned core runs in worker processes even under a debugger; use [sweep.Debuggable] to run it in-process.
 func (t *tool) client(s sim.Spec, named clientFlags) (*adapter.Adapter, error) {
 	if err := named.permit(s); err != nil {
 		return nil, err
@@ -166,10 +172,10 @@ func (t *tool) client(s sim.Spec, named clientFlags) (*adapter.Adapter, error) {
 	return a, nil
 }
 
-// buildGuest compiles a client. Command mutants replaces it in the ticketsim that it builds.
+// buildGuest compiles a Go client to WebAssembly. It is a variable so that the mutants command can override it.
 var buildGuest = wasm.Build
 
-// adapter returns the client of s. It opens each only once.
+// adapter returns the adapter for the client specified by s, opening and caching it on first use.
 func (t *tool) adapter(s sim.Spec) (*adapter.Adapter, error) {
 	if s.OnlyClient() == (sim.Spec{}) {
 		return t.core, nil
@@ -178,7 +184,7 @@ func (t *tool) adapter(s sim.Spec) (*adapter.Adapter, error) {
 		return a, nil
 	}
 
-	flag, open, unit := "--client", buildGuest, "compiling the client: the first time takes half a minute"
+	flag, open, unit := "--client", buildGuest, "compiling the client (about 30 s the first time)"
 	if s.Driver != "" {
 		flag, open, unit = "--driver", process.Open, "starting the driver"
 	}
@@ -188,15 +194,15 @@ func (t *tool) adapter(s sim.Spec) (*adapter.Adapter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: %w", flag, s.ClientName(), err)
 	}
-	a.ShrinkSteps = t.core.ShrinkSteps // One budget holds for all clients, so that a test can lower it.
+	a.ShrinkSteps = t.core.ShrinkSteps // Inherit the core's budget, so tests can lower it for all clients.
 	t.guests[s.OnlyClient()] = a
 	return a, nil
 }
 
-// session is like client, but returns a session, which the caller closes.
+// session is like client, but returns a session. The caller must close it.
 //
-// It has a worker process even under a debugger. To report on one seed takes several runs, and thousands to shrink it.
-// Breakpoints must be hit only in the run whose steps the report names, which is the one of Session.Showing.
+// The session uses a worker process even under a debugger. Reporting on a seed takes several runs, and shrinking it
+// takes thousands, but breakpoints should trigger only in the run that the report displays (see Session.Showing).
 func (t *tool) session(s sim.Spec, named clientFlags) (*sweep.Session, error) {
 	a, err := t.client(s, named)
 	if err != nil {

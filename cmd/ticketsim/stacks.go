@@ -12,16 +12,16 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-var errNoStacks = errors.New("--stacks: only a Go client that runs as a guest has goroutines; " +
+var errNoStacks = errors.New("--stacks: goroutine stacks are available only for Go guests; " +
 	"use --client full or --client ./PACKAGE")
 
-// stacksAt implements --stacks. It returns the goroutines of the clients that the violation in res is about, or of all
-// clients at the end of a run without one. res is the result of file.
+// stacksAt implements --stacks. Given a replay file and its result, it returns the goroutine stacks of the clients
+// involved in the violation. If there is no violation, it returns every client's stacks at the end of the run.
 //
-// The stacks come from another replay, which stops at that step, so taking them cannot change what is reported.
+// The stacks are collected in a separate replay, so collecting them cannot affect the reported result.
 func stacksAt(s *sweep.Session, file *replay.File, res *sim.Result) (all []timeline.Stacks) {
-	// A guest that has crashed cannot answer any more. Its report has the goroutine that failed, and the step before
-	// has the others.
+	// A crashed guest cannot dump its stacks, so fall back to the previous step. The crash report already shows the
+	// goroutine that failed.
 	for step := res.Step; step >= max(1, res.Step-1); step-- {
 		all = nil
 		collect := func(client int16, lines []string) {
@@ -29,7 +29,7 @@ func stacksAt(s *sweep.Session, file *replay.File, res *sim.Result) (all []timel
 				all = append(all, timeline.Stacks{Client: fmt.Sprint(client), Step: step, Lines: lines})
 			}
 		}
-		_, _, _ = file.Replay(s, sim.Config{StepsMax: step, Stacks: collect}) // It leaves draws unused.
+		_, _, _ = file.Replay(s, sim.Config{StepsMax: step, Stacks: collect}) // Stops early; ignore the result.
 		if !slices.ContainsFunc(all, func(s timeline.Stacks) bool { return s.Lines == nil }) {
 			break
 		}
@@ -41,7 +41,7 @@ func printStacks(w io.Writer, all []timeline.Stacks) {
 	for _, s := range all {
 		switch {
 		case s.Lines == nil:
-			fmt.Fprintf(w, "client %s has crashed by step %d, and has no goroutines\n", s.Client, s.Step)
+			fmt.Fprintf(w, "client %s crashed in or before step %d and has no goroutines\n", s.Client, s.Step)
 		case len(s.Lines) == 0:
 			fmt.Fprintf(w, "client %s has no goroutines after step %d\n", s.Client, s.Step)
 		default:

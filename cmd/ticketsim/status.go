@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A status is an exit status of the process.
+// A status is a process exit status.
 type status int
 
 // Every nonzero status comes with a reason, which is printed as the last line on stderr.
@@ -27,7 +27,7 @@ var severity = []status{
 	statusViolation, statusInternal, statusUsage, statusInterrupt, statusTerminated, statusUnknown, statusPassed,
 }
 
-// A statusError is an error with an exit status. Any other error that a command returns means statusUsage.
+// A statusError is an error with an exit status. All other errors map to statusUsage.
 type statusError struct {
 	status status
 	reason string

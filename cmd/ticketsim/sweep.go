@@ -20,31 +20,32 @@ import (
 
 type sweepCmd struct {
 	Seeds *sweep.Range   `placeholder:"A..B" help:"Run seeds A to B-1 (default 0..10000; unbounded with --for)."`
-	For   *time.Duration `placeholder:"DURATION" help:"Start no seeds after this time, for example 10m."`
-	Out   string         `placeholder:"DIR" help:"Save results and findings in DIR, and resume from there."`
+	For   *time.Duration `placeholder:"DURATION" help:"Stop starting new seeds after this long, for example 10m."`
+	Out   string         `placeholder:"DIR" help:"Save results and findings in DIR, resuming any earlier sweep."`
 	summaryFlags
 	specFlags
 
-	Jobs        jobsFlag     `group:"output" placeholder:"N" help:"Run N simulations at once (default: one per CPU)."`
+	Jobs        jobsFlag     `group:"output" placeholder:"N" help:"Run N parallel simulations (default: one per CPU)."`
 	MaxFindings int          `group:"output" placeholder:"N" default:"10" help:"Stop after N findings (default 10)."`
 	Shard       *sweep.Shard `group:"output" placeholder:"I/N" help:"${shard}"`
-	Night       nightFlag    `group:"output" placeholder:"NAME" help:"Name the nightly run that this shard belongs to."`
+	Night       nightFlag    `group:"output" placeholder:"ID" help:"ID of the nightly run that this shard belongs to."`
 	Probes      bool         `group:"output" help:"Print the hit count of every coverage probe."`
 	JSON        bool         `group:"output" name:"json" help:"Print the result as one JSON object."`
 }
 
-const shardFlagHelp = "Run shard I of N, from 0 (default: JOB_COMPLETION_INDEX)."
+const shardFlagHelp = "Run shard I of N, counting from 0 (default: from JOB_COMPLETION_INDEX and JOB_COMPLETIONS)."
 
-// A nightFlag is a [sweep.Plan.Night].
+// A nightFlag is the value of --night: a nightly run ID. See [sweep.Plan.Night].
 type nightFlag string
 
-// nightName matches what a report can print as it is.
+// nightlyID matches valid nightly run IDs, which are safe to print without quoting.
 var nightName = regexp.MustCompile(`^[[:graph:]]{1,128}$`)
 
-// UnmarshalText rejects an empty name too, because that is usually a variable that has not been set.
+// UnmarshalText validates a nightly run ID. It rejects the empty string, which usually comes from an unset shell
+// variable.
 func (n *nightFlag) UnmarshalText(text []byte) error {
 	if !nightName.Match(text) {
-		return fmt.Errorf("%.60q is not a name of 1 to 128 printable ASCII characters without a space", text)
+		return fmt.Errorf("%.60q is not a valid ID: use 1 to 128 printable ASCII characters, with no spaces", text)
 	}
 	*n = nightFlag(text)
 	return nil
@@ -68,7 +69,7 @@ func (c *sweepCmd) Run(t *tool) error {
 	if err != nil {
 		return err
 	}
-	if c.Out != "" { // A report there is out of date from now on, even if the client turns out not to compile.
+	if c.Out != "" { // Remove the stale report first, in case the client fails to compile.
 		if err := report.Remove(c.Out); err != nil {
 			return fmt.Errorf("--out: %w", err)
 		}
@@ -142,8 +143,8 @@ func (c *sweepCmd) plan(spec sim.Spec) (sweep.Plan, error) {
 	return p, err
 }
 
-// sweep runs a plan. It returns an error if the sweep stopped early or the output directory failed. The report is nil
-// if the sweep could not start.
+// sweep runs a plan. It returns an error if the sweep stopped early or could not use the output directory. The report
+// is nil if the sweep could not start.
 func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sweepReport, error) {
 	o := sweep.Options{
 		Spec: plan.Spec, Seeds: plan.Seeds, Shard: plan.Shard,
@@ -231,8 +232,8 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 	return r, early
 }
 
-// withoutFiles merges a sweep's findings with the stored ones after the output directory failed. The replay files may
-// be gone, so each finding that has a seed refers to the seed instead.
+// withoutFiles merges a sweep's findings with the stored findings after an error in the output directory. The replay
+// files may no longer exist, so findings refer to their seeds instead where possible.
 func withoutFiles(found, stored []sweep.Finding) []sweep.Finding {
 	for _, f := range stored {
 		if f.Runs > 0 {

@@ -20,14 +20,14 @@ import (
 // A sweepReport is the result of sweeping one scenario.
 type sweepReport struct {
 	*sweep.Chunk
-	found []sweep.Finding // ranked, and with those of earlier sweeps
+	found []sweep.Finding // ranked findings, including any from earlier sweeps
 	named []spec.Checks   // the items of --checks
 	shard sweep.Shard
 	ran   uint64 // seeds run by this process, as opposed to earlier sweeps
 	took  time.Duration
 
-	status  status // of the whole command, which can fail for reasons other than these seeds
-	listIDs bool   // print the IDs of the violations even if none is known
+	status  status // the command's overall exit status, which may be nonzero even if every seed passed
+	listIDs bool   // print violation IDs even if the --known list is empty
 }
 
 // verdictPhrases describe the failing verdicts. Each completes a sentence such as "3 seeds ...".
@@ -50,8 +50,8 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 		err = errors.Join(err, verdictError(v, report.Plural(r.Verdicts[v], unit)+" "+verdictPhrases[v]))
 	}
 	if ids := r.NewViolations(); len(ids) > 0 && r.Verdicts[sim.Violation] == 0 {
-		err = errors.Join(err, exitWith(statusViolation, "not a known violation, or far more frequent than known: %s",
-			strings.Join(ids, ", ")))
+		err = errors.Join(err, exitWith(statusViolation,
+			"violations that are new or far more frequent than expected: %s", strings.Join(ids, ", ")))
 	}
 	for _, s := range r.Shortfalls(r.named...) {
 		err = errors.Join(err, verdictError(s.Verdict, s.Reason))
@@ -59,7 +59,8 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 	return errors.Join(err, checkFindings(r.found, r.Findings), context.Cause(ctx))
 }
 
-// checkFindings returns an error for each finding in found that is unreadable, or fails and is not reported yet.
+// checkFindings returns an error for each finding in found that has an unreadable replay file, or that fails and is not
+// already in reported.
 func checkFindings(found, reported []sweep.Finding) (err error) {
 	for _, f := range found {
 		if f.Replay == sweep.Unreadable {
@@ -84,30 +85,30 @@ func verdictError(v sim.Verdict, reason string) error {
 	return exitWith(statusUnknown, "%s", reason)
 }
 
-// verdict returns the result for the headline. It is "passed" only if the exit status says so too.
+// verdict returns the result to show in the headline. It returns "passed" only if the exit status is 0.
 func (r *sweepReport) verdict() string {
 	switch {
 	case r.Seeds == 0:
 		return "nothing ran"
 	case r.Failed() > 0:
 		return report.FormatNumber(r.Failed()) + " failed"
-	case len(r.NewViolations()) > 0: // they are too frequent, or were known when the sweep ran
+	case len(r.NewViolations()) > 0: // violations that exceed their limit or are no longer on the known list
 		return "failed"
 	case r.status == statusInterrupt, r.status == statusTerminated:
 		return "interrupted"
 	case r.status == statusUnknown:
 		return "none failed, but the result is incomplete"
-	case r.status != statusPassed: // for example a replay file, a coverage probe or another scenario
-		return "none failed, but something else did"
+	case r.status != statusPassed: // caused by a replay file, a coverage probe or another scenario, for example
+		return "none failed, but see the error below"
 	case len(r.Violations) > 0:
 		return "only known violations"
 	}
 	return "passed"
 }
 
-// summaryFlags select how much is printed about a sweep.
+// summaryFlags control the level of detail in a sweep summary.
 type summaryFlags struct {
-	Verbose bool `help:"Print every count of the summary."`
+	Verbose bool `help:"Print a detailed summary."`
 	Rules   bool `help:"Print the status of every rule."`
 }
 

@@ -43,7 +43,7 @@ func TestSweepStatus(t *testing.T) {
 		{t.Context(), sweep.Sum{Seeds: 1000, Summary: summary.Summary{FaultyServer: 140, Caught: 140, Rejected: 9},
 			Verdicts: verdicts{sim.Pass: 1000}}, statusInternal,
 			"self-test: Porcupine rejected 9 of the 140 histories of mix with a faulty server, " +
-				"and must reject at least 10; the lock model or package checker may accept too much"},
+				"but should reject at least 10; the lock model or package checker may be too permissive"},
 	} {
 		c.sum.Summary.Exercised = summary.Counts{"linearizability": 1, "causes": 1}
 		r := sweepReport{Chunk: &sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix}, Sum: c.sum}}

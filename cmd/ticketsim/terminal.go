@@ -44,7 +44,7 @@ func (t *terminal) status(line string) {
 		return
 	}
 
-	// Drop the last words: a carriage return cannot erase one that has wrapped.
+	// Truncate at a word boundary, because a carriage return cannot erase a line that has wrapped.
 	if width := t.width(); len(line) >= width {
 		line = line[:max(0, strings.LastIndexByte(line[:width], ' '))]
 	}

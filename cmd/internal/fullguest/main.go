@@ -1,4 +1,4 @@
-// Command fullguest compiles the client named full to WebAssembly, for a machine without Go; see [wasm.Build].
+// Command fullguest precompiles the "full" client to WebAssembly for use on machines without Go; see [wasm.Build].
 //
 //	fullguest FILE
 package main

@@ -17,29 +17,29 @@ import (
 	"ticketing/sim/adapter/process"
 )
 
-// clientCount is the number of clients: two, to test mutual exclusion between clients.
+// clientCount is the number of clients. Two are enough to test mutual exclusion between clients.
 const clientCount = 2
 
 // proxyFaults are the faults that Options.Proxy injects. They are rare enough that most requests succeed.
 var proxyFaults = clienttest.Faults{DelayMax: 5 * time.Millisecond, Split: 200, Reset: 3, ShortWrite: 2, HalfOpen: 2}
 
-// A lockClient is the client that the workload calls: ours, or that of a driver.
+// A lockClient is the client under test: either our own client or an external one behind a driver.
 type lockClient interface {
 	// acquire returns a grant if the outcome is model.Granted. Otherwise, the error may explain the outcome.
 	acquire(ctx context.Context, key string, wait, lease time.Duration) (model.Outcome, *grant, error)
-	// openCalls returns the number of calls that the client has not returned from.
+	// openCalls returns the number of calls still in progress.
 	openCalls() int
-	// longestTimeout bounds each of the client's timeouts and back-offs.
+	// longestTimeout returns an upper bound on the client's timeouts and backoff delays.
 	longestTimeout() time.Duration
-	// broken reports whether further calls are pointless. close then says why.
+	// broken reports whether the client has failed permanently. If so, close returns the reason.
 	broken() bool
-	// close ends the calls that are open. It may be called again, also concurrently.
+	// close ends any calls in progress. It is idempotent and safe for concurrent use.
 	close() error
 }
 
 type grant struct {
 	token   uint64
-	lease   time.Duration // the lease that the client reports, or 0 if it reports none
+	lease   time.Duration // lease reported by the client, or 0 if unknown
 	release func() (outcome model.Outcome, tries uint8)
 }
 
@@ -69,14 +69,14 @@ func (c *ownClient) openCalls() int { return int(c.open.Load()) }
 
 // longestTimeout returns the longer of the defaults for DialTimeoutMax and ReplyStallMax.
 func (c *ownClient) longestTimeout() time.Duration {
-	o, _ := demux.Options{}.WithDefaults() // The only error is that it has no address.
+	o, _ := demux.Options{}.WithDefaults() // The only possible error, a missing address, is irrelevant here.
 	return max(o.DialTimeoutMax, o.ReplyStallMax)
 }
 
 func (c *ownClient) broken() bool { return false }
 
 func (c *ownClient) close() error {
-	c.client.Close(context.Background()) // a grant that is left over expires
+	c.client.Close(context.Background()) // Ignore the error: unreleased grants expire on their own.
 	return nil
 }
 
@@ -85,7 +85,7 @@ type driverClient struct {
 	proxy  *proxy // nil without --proxy
 }
 
-// newClients starts the clients of the workload: all of them, or none.
+// newClients starts the workload's clients. If one fails to start, it closes the others.
 func newClients(ctx context.Context, o *Options) ([]lockClient, error) {
 	var clients []lockClient
 	for i := range clientCount {
@@ -99,7 +99,7 @@ func newClients(ctx context.Context, o *Options) ([]lockClient, error) {
 	return clients, nil
 }
 
-// closeAll closes the clients, and returns the first error. A crash takes precedence, because it is a violation.
+// closeAll closes the clients and returns the first error. A crash takes precedence because it counts as a violation.
 func closeAll(clients []lockClient) (err error) {
 	for _, c := range clients {
 		if e := c.close(); err == nil || errors.Is(e, process.ErrCrashed) && !errors.Is(err, process.ErrCrashed) {
@@ -109,7 +109,7 @@ func closeAll(clients []lockClient) (err error) {
 	return err
 }
 
-// newClient starts the i-th client of the service.
+// newClient starts client number i, which determines the seed for its network faults.
 func newClient(ctx context.Context, o *Options, i int) (lockClient, error) {
 	faults := proxyFaults
 	faults.Seed = o.Seed*clientCount + uint64(i)
@@ -146,7 +146,7 @@ func newDriverClient(ctx context.Context, o *Options, faults clienttest.Faults) 
 	}
 	if d.proxy, err = newProxy(o.Client.Addrs, driver.Traits.Wire, faults); err != nil {
 		driver.Close()
-		return nil, fmt.Errorf("its proxy does not start: %w", err)
+		return nil, fmt.Errorf("cannot start the proxy: %w", err)
 	}
 	driver.Connect(o.Client.Secret, d.proxy.addrs)
 	return proxiedClient{d, d.proxy.network}, nil
@@ -168,9 +168,11 @@ func (c driverClient) acquire(
 	return model.Granted, &grant{token: r.Token, release: release}, nil
 }
 
-// release releases the grant of the driver's acquire op. A driver does not report how often a release was sent, so
-// not-found may be the answer to a second attempt, unless the driver claims that the lease expired. That is
-// possible even without injected faults, because a leader change or a cancelled call also ends a connection.
+// release releases the grant obtained by acquire operation op.
+//
+// Drivers do not report how many times they sent a release, so a not-found reply may mean that an earlier attempt
+// succeeded. release therefore assumes two attempts unless the driver reports that the lease expired. Resends can occur
+// even without injected faults, because leader changes and cancelled calls also close connections.
 func (c driverClient) release(op uint64) (outcome model.Outcome, tries uint8) {
 	r := c.driver.Release(op)
 	if r.Cause == trace.CauseExpired {

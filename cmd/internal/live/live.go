@@ -1,27 +1,32 @@
-// Package live runs a workload against a real Ticketing service, in real time, and records its history. It does not
-// check the history: package ticketing/checker does.
+// Package live runs a workload against a real Ticketing service in real time and records the history. Call [Run], then
+// check the history with package ticketing/checker.
 //
-// Callers contend for a few keys through two clients, which are ours or those of a driver (sim/drivers/README.md). They
-// hold most grants briefly and release them, abandon a few, and now and then cancel a call. A run cannot be replayed.
+// Callers contend for a few keys through two instances of either our client or an external client behind a driver (see
+// sim/drivers/README.md). They release most grants after a short hold, abandon a few, and occasionally cancel a call.
+// Runs cannot be replayed.
 //
-// # The end of a run
+// # Recovery check
 //
-// A client or a service that stops working leaves a linearizable history, so a checker cannot notice it. When the
-// workload ends, Run therefore stops the faults and tests each client that had callers. The client must return from all
-// its calls, and acquire and release an unused key twice. If the service is full, busy will do. These calls are
-// not part of the history.
+// A linearizability checker cannot detect a client or service that simply stops working, because the history stays
+// linearizable. After the workload, Run therefore stops injecting faults and tests each client that was used. The
+// client must finish all outstanding calls and must acquire and release an unused key twice. A busy reply is also
+// accepted if the service is full. These extra calls are not recorded in the history.
 //
-// Until the clients succeed, Run probes the service every second with a new client. If a probe gets no reply, Run
-// reports an [Outage]. If the service keeps replying for longer than a client's timeouts and back-off can explain, Run
-// returns [ErrStuck].
+// To distinguish a stuck client from a failed service, Run probes the service with a fresh client every second while it
+// waits. If a probe gets no reply, Run reports an [Outage]. If the probes succeed but a client keeps failing for longer
+// than its timeouts and backoff can explain, Run returns [ErrStuck].
 //
-// A probe accepts only a grant or busy as a reply. A connection, a redirect or no_leader does not count, and neither
-// does timed-out, because the probe's key is unused.
+// A probe succeeds only on a grant or a busy reply. An accepted connection, a redirect or no_leader is not enough.
+// Neither is a timed-out result, because nobody holds the probe's key.
 //
-// The service has 3 seconds, plus 2 for each node because each may be frozen, but only 2.5 seconds once the context has
-// ended. Calls that are still open then are given up. The rule has limits: an outage that is over by then is not
-// reported, however long it was, and an election that takes longer is. A driver whose client never works, even when
-// new, looks like a service that has died.
+// Each probe waits for 3 seconds, plus 2 seconds per node in case nodes are frozen. Once the context is done, Run waits
+// at most 2.5 seconds. It then abandons any calls still in progress.
+//
+// This check has limitations:
+//
+//   - An outage that ends before the probe times out is not reported, however long it lasted.
+//   - An election that outlasts the probe is reported as an outage.
+//   - A driver whose client fails even when freshly started is indistinguishable from a dead service.
 package live
 
 import (
@@ -38,69 +43,76 @@ import (
 
 // Options configures a run. Client.Addrs is required, and Duration, OpsMax, Callers and Keys must be positive.
 type Options struct {
-	// Client configures our client, except for MaxAcquires, MaxReleases, ConnectTimeout and CloseGrace, which Run
-	// sets. A driver gets only Addrs and Secret, which then must not contain white space.
+	// Client configures our client. Run overrides MaxAcquires, MaxReleases, ConnectTimeout and CloseGrace. With a
+	// driver, only Addrs and Secret are used, and they must not contain white space.
 	Client client.Options
-	// Driver, if not empty, is the command of a driver whose client is called instead of ours; see [process.StartLive].
+	// Driver is the command that starts a driver; see [process.StartLive]. If it is empty, Run uses our client.
 	Driver string
 	// Proxy injects network faults between the clients and the service: delays, splits, resets, half-open connections.
 	Proxy bool
 
-	Duration time.Duration // the workload ends after this time
-	OpsMax   int           // it also ends after this many operations; those under way are still recorded
+	Duration time.Duration // maximum duration of the workload
+	OpsMax   int           // stop after this many operations; calls in progress are still recorded
 	Callers  int           // number of concurrent callers
-	Keys     int           // number of keys that they contend for
+	Keys     int           // number of keys the callers contend for
 	Seed     uint64        // seeds the workload and the faults
 
-	// Progress, if not nil, is called when the workload starts and after each operation, with the totals so far. Calls
-	// are serialized, and must not block.
+	// Progress, if not nil, is called with the running totals when the workload starts and after each operation. It is
+	// never called concurrently and must not block.
 	Progress func(ops, grants int)
 
-	replyTimeout time.Duration // how long the service has to reply at the end; only tests set it
+	replyTimeout time.Duration // timeout for each probe after the workload; overridden only in tests
 }
 
-// A Result is what a run has recorded.
+// A Result holds the history of a run and the state of the service afterward.
 type Result struct {
-	// History has every operation of the workload, timed from the start of the run. Its Header is left to the caller.
+	// History contains the workload's operations, with times relative to the start of the run. The caller must fill in
+	// its Header.
 	History *model.History
-	// AcquireErr is the error of the last acquire that failed, or nil. It explains a history without a grant.
+	// AcquireErr is the most recent acquire error, or nil. It helps diagnose a run in which nothing was granted.
 	AcquireErr error
-	// Outage is set if the service does not reply at the end of the run. The run has then not passed, even if History
-	// is linearizable.
+	// Outage is set if the service was unresponsive at the end of the run. In that case the run does not pass, even if
+	// History is linearizable.
 	Outage *Outage
 }
 
 // An Outage describes a service that has stopped replying.
 type Outage struct {
-	LastReply time.Time     // when the last call that got a reply returned; zero if none got one
-	After     time.Duration // the same instant, from the start of the run, like the times in the history
-	Err       error         // why the last attempt to get a reply failed; never nil
+	LastReply time.Time     // return time of the last answered call; zero if no call was answered
+	After     time.Duration // LastReply relative to the start of the run, as in the history
+	Err       error         // why the last probe failed; never nil
 }
 
-// The errors of a service that cannot be used at the start of a run.
+// Errors returned by [Run] if the service is unusable at startup.
 var (
 	// ErrUnreachable means that no request can be sent to any node.
 	ErrUnreachable = errors.New("cannot reach the service")
-	// ErrSecret means that the service does not accept the secret. Only our client detects that.
+	// ErrSecret means that the service rejected the secret. It is never returned when using a driver.
 	ErrSecret = errors.New("the service rejects the secret")
 )
 
-// ErrStuck means that a client that ran the workload did not work after the faults stopped.
+// ErrStuck means that a client failed to recover after fault injection stopped.
 var ErrStuck = errors.New("a client did not recover")
 
-// closeTimeout limits how long closing the clients may take to end their calls.
+// closeTimeout limits the wait for the clients to close and their outstanding calls to return.
 const closeTimeout = 30 * time.Second
 
-// closeGrace is short so that an interrupted run ends soon. A grant that is left over expires.
+// closeGrace is short so that an interrupted run exits quickly. Unreleased grants expire on their own.
 const closeGrace = 100 * time.Millisecond
 
 // Run runs the workload and returns its history. If ctx ends during the workload, Run returns the history so far.
 //
-// The error matches [ErrUnreachable] or [ErrSecret] if the service cannot be used, the cause of ctx if that ends before
-// the workload starts or the clients recover, [ErrStuck] if a client stopped working, and [process.ErrCrashed] if a
-// driver's client crashed. Any other error means that the options are invalid, or that the driver does not work.
+// Use [errors.Is] to test the error for:
 //
-// The result is nil if an error has left nothing to check. A driver that fails in mid-run yields both.
+//   - [ErrUnreachable] or [ErrSecret], if the service is unusable at startup
+//   - the context's cause, if ctx is done before the workload starts or before the clients recover
+//   - [ErrStuck], if a client stopped working
+//   - [process.ErrCrashed], if a driver's client crashed
+//
+// Any other error indicates invalid options or a faulty driver.
+//
+// The result is nil if there is no history to check. Run may return both a result and an error, for example when a
+// driver fails mid-run.
 func Run(ctx context.Context, o Options) (*Result, error) {
 	if o.Duration <= 0 || min(o.OpsMax, o.Callers, o.Keys) <= 0 {
 		return nil, errors.New("live: Options.Duration, OpsMax, Callers and Keys must be positive")
@@ -132,14 +144,14 @@ func record(ctx context.Context, o *Options, clients []lockClient) (*Result, err
 
 	closed := make(chan error, 1)
 	go func() {
-		err := closeAll(clients) // which ends the calls that are still open
+		err := closeAll(clients) // This also ends any calls in progress.
 		<-returned
 		closed <- err
 	}()
 	var closeErr error
 	select {
 	case closeErr = <-closed:
-	case <-time.After(closeTimeout): // the history lacks the open calls, so it cannot be checked
+	case <-time.After(closeTimeout): // The history is missing the blocked calls, so it cannot be checked.
 		return nil, errors.Join(err, fmt.Errorf("%w: it was still blocked %v after Close", ErrStuck, closeTimeout))
 	}
 	if errors.Is(err, process.ErrCrashed) && errors.Is(closeErr, process.ErrCrashed) {
@@ -152,15 +164,15 @@ func record(ctx context.Context, o *Options, clients []lockClient) (*Result, err
 	case neverWorked && !errors.Is(err, process.ErrCrashed):
 		return nil, err
 	case neverWorked:
-		// The probe had the same faulty client, so its failure says nothing about the service.
+		// The probe used the same faulty driver, so its failure is not evidence of an outage.
 	case probeErr != nil:
 		r.Outage = w.outage(probeErr)
 	}
 	return r, err
 }
 
-// interruptTimeout limits how long a run waits for the service after its context has ended. It covers the longest wait
-// of an acquire, and leaves a process that was told to exit the time to save the history.
+// interruptTimeout limits how long an interrupted run waits for the service. It is longer than any acquire's wait, but
+// short enough for a terminating process to save the history.
 const interruptTimeout = 2500 * time.Millisecond
 
 // outlive returns a context that ends d after ctx does, or d from now if ctx has already ended.

@@ -14,14 +14,14 @@ import (
 	"ticketing/model/wire04"
 )
 
-// A faultyNetwork carries one client's connections. It injects faults, and counts how often each release is sent.
+// A faultyNetwork injects faults into one client's connections and counts how many times each release is sent.
 type faultyNetwork struct {
 	network *clienttest.Network
 	wire    trace.Wire
 
 	mu     sync.Mutex
 	sends  map[grantID]int // one entry per release call in progress
-	opaque bool            // some requests could not be parsed, as with TLS, so the counts may be too low
+	opaque bool            // set if traffic could not be parsed (TLS, for example), so sends may undercount
 }
 
 type grantID struct {
@@ -49,13 +49,14 @@ func (n *faultyNetwork) dial(ctx context.Context, addr string) (net.Conn, error)
 	return c, nil
 }
 
-// stopFaults also resets the connections, because a half-open one would otherwise stay silent.
+// stopFaults stops injecting faults. It also resets all connections, because half-open ones would never recover.
 func (n *faultyNetwork) stopFaults() {
 	n.network.SetFaults(clienttest.Faults{})
 	n.network.Reset()
 }
 
-// observe calls release, and corrects its number of attempts if the network shows that it was not resent.
+// observe calls release and returns its outcome and attempt count. If the outcome is NotFound and no resend was seen on
+// the wire, it lowers the count to 1.
 func (n *faultyNetwork) observe(id grantID, release func() (model.Outcome, uint8)) (model.Outcome, uint8) {
 	n.mu.Lock()
 	n.sends[id] = 0
@@ -72,21 +73,21 @@ func (n *faultyNetwork) observe(id grantID, release func() (model.Outcome, uint8
 	return outcome, tries
 }
 
-// A countingConn counts the releases that are written to it.
+// A countingConn counts the release requests written to it.
 type countingConn struct {
 	net.Conn
 	network      *faultyNetwork
-	parse        wire.Parser // for the next frame
-	parseRequest wire.Parser // for the frames after the handshake
-	partial      []byte      // the start of the next frame
+	parse        wire.Parser // parses the next frame
+	parseRequest wire.Parser // replaces parse after the handshake
+	partial      []byte      // buffered bytes of an incomplete frame
 }
 
 func (c *countingConn) Write(b []byte) (int, error) {
-	c.count(b) // first, because the reply may arrive before Write returns
+	c.count(b) // Count first, because the reply may arrive before Write returns.
 	return c.Conn.Write(b)
 }
 
-// KernelStream tells our client to trust the byte count of a failed write, which proxyFaults never falsify.
+// KernelStream tells our client that failed writes report an exact byte count, which is true under proxyFaults.
 func (c *countingConn) KernelStream() bool { return true }
 
 func (c *countingConn) count(b []byte) {

@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	reachTimeout    = 3 * time.Second       // limits the wait for a first connection to the service
+	reachTimeout    = 3 * time.Second       // timeout for the initial connection to the service
 	frozenNodeDelay = 2 * time.Second       // how long our client waits for a frozen node before it dials the next
-	probePause      = 50 * time.Millisecond // the pause between two attempts to get a reply
+	probePause      = 50 * time.Millisecond // delay between probe attempts
 )
 
-// checkReachable returns an error if no request can be sent to the service. It tries to acquire a key of its own,
-// without faults. A service that is only electing a leader passes.
+// checkReachable returns an error if no request can be sent to the service. It tests this by acquiring an unused key
+// with faults disabled. A service that is electing a leader counts as reachable.
 func checkReachable(ctx context.Context, o *Options) error {
 	if o.Driver != "" {
 		return checkListening(ctx, o.Client.Addrs)
@@ -47,7 +47,8 @@ func checkReachable(ctx context.Context, o *Options) error {
 	return nil
 }
 
-// checkListening returns an error if no node accepts a connection. Unlike our client, it works on any wire.
+// checkListening returns an error if no node accepts a TCP connection. It works with any wire format, whereas our
+// client supports only 0.3.
 func checkListening(ctx context.Context, addrs []string) (err error) {
 	dialer := net.Dialer{Timeout: reachTimeout}
 	for _, addr := range addrs {
@@ -63,33 +64,34 @@ func unreachable(addrs []string, err error) error {
 	return fmt.Errorf("%w at %s: %v", ErrUnreachable, strings.Join(addrs, ","), err)
 }
 
-// awaitReply starts a client without faults, and acquires until the service replies, for up to o.replyTimeout or until
-// ctx ends. It returns the reply, or else the last error. Timed-out does not count, because the key is unused.
+// awaitReply probes the service with a fresh, fault-free client. It acquires unused keys until the outcome is Granted
+// or Busy, and returns that outcome. TimedOut does not count, because a healthy service would grant an unused key. If
+// o.replyTimeout elapses or ctx is done first, awaitReply returns the last error.
 func awaitReply(ctx context.Context, o *Options) (_ model.Outcome, err error) {
 	plain := *o
 	plain.Proxy = false
 	plain.Client.Logger = nil
-	plain.Client.MaxAcquires = 0 // an attempt that still awaits its reply must not keep the next from being sent
+	plain.Client.MaxAcquires = 0 // Use the default limit, so that unanswered attempts do not block new ones.
 	probe, err := newClient(ctx, &plain, 0)
 	if err != nil {
-		return 0, fmt.Errorf("no client could be started to ask it: %w", err)
+		return 0, fmt.Errorf("cannot start a client to probe the service: %w", err)
 	}
 	defer func() { err = cmp.Or(probe.close(), err) }()
 
-	// The time counts from here, because a driver may take long to start. Not every driver can cancel a call, so it is
-	// closing the client that ends the last attempt.
+	// Start the timeout only now, because a driver can be slow to launch. Not every driver supports cancellation, so
+	// interrupt the final attempt by closing the client.
 	ctx, cancel := context.WithTimeout(ctx, o.replyTimeout)
 	defer cancel()
 	context.AfterFunc(ctx, func() { probe.close() })
 
 	last := errors.New("an acquire of a free key did not return")
 	for {
-		// An attempt without a reply may hold its key, so each has a new one. The grant is left to expire.
+		// Use a new key each time, because an unanswered attempt may have taken its lock. Grants are left to expire.
 		outcome, _, err := probe.acquire(context.Background(), unusedKey(), time.Second, time.Second)
 		switch {
 		case outcome == model.Granted, outcome == model.Busy:
 			return outcome, nil
-		case ctx.Err() != nil, probe.broken(): // the error says only that the client is gone
+		case ctx.Err() != nil, probe.broken(): // The client is closed or dead, so the previous error is more useful.
 			return 0, last
 		}
 		last = cmp.Or(err, fmt.Errorf("acquiring an unused key returned %v", outcome))
@@ -97,7 +99,7 @@ func awaitReply(ctx context.Context, o *Options) (_ model.Outcome, err error) {
 	}
 }
 
-// isReply reports whether a call can have the outcome only if the service has answered it.
+// isReply reports whether outcome proves that the service replied to the call.
 func (o *Options) isReply(outcome model.Outcome) bool {
 	switch outcome {
 	case model.Granted, model.Busy, model.Released, model.NotFound:
@@ -109,5 +111,5 @@ func (o *Options) isReply(outcome model.Outcome) bool {
 	return false
 }
 
-// unusedKey returns a key that nobody holds. It is random because concurrent probes may read the same time.
+// unusedKey returns a key that nobody holds. It uses a random suffix because concurrent probes could share a timestamp.
 func unusedKey() string { return fmt.Sprintf("live-%x", rand.Uint64()) }

@@ -15,14 +15,14 @@ import (
 	"ticketing/model/wire03"
 )
 
-// proxyConnsMax limits the connections that a proxy relays to one node. Further ones wait.
+// proxyConnsMax limits the number of concurrent proxied connections per node. Additional connections wait.
 const proxyConnsMax = 64
 
-// A proxy injects network faults between a service and a client in another process. It has a loopback address for each
-// node.
+// A proxy injects network faults between the service and a client in another process. It listens on one loopback
+// address per node.
 type proxy struct {
 	nodes   []string
-	addrs   []string // the stand-in for each of nodes
+	addrs   []string // addrs[i] forwards to nodes[i]
 	wire    trace.Wire
 	network *faultyNetwork
 	stop    context.CancelFunc
@@ -58,7 +58,7 @@ func (p *proxy) close() {
 	p.running.Wait()
 }
 
-// serve relays one connection after another.
+// serve accepts connections from l and relays them to node, one at a time.
 func (p *proxy) serve(ctx context.Context, l net.Listener, node string) {
 	for {
 		near, err := l.Accept()
@@ -69,7 +69,7 @@ func (p *proxy) serve(ctx context.Context, l net.Listener, node string) {
 	}
 }
 
-// relay copies in both directions until either ends.
+// relay dials node and copies data between it and near until either side closes.
 func (p *proxy) relay(ctx context.Context, near net.Conn, node string) {
 	defer near.Close()
 	far, err := p.network.dial(ctx, node)
@@ -90,7 +90,7 @@ func (p *proxy) relay(ctx context.Context, near net.Conn, node string) {
 
 func (p *proxy) dial(ctx context.Context, node string) (net.Conn, error) {
 	conn, err := clienttest.DialTCP(ctx, node)
-	if err != nil || p.wire == trace.Wire04 { // its hints are indexes, which hold for the proxy too
+	if err != nil || p.wire == trace.Wire04 { // Wire 0.4 hints are node indexes, so they need no rewriting.
 		return conn, err
 	}
 	c := &hintConn{Conn: conn, proxy: p, parse: wire03.ParseChallenge, frames: bufio.NewScanner(conn)}
@@ -98,12 +98,12 @@ func (p *proxy) dial(ctx context.Context, node string) (net.Conn, error) {
 	return c, nil
 }
 
-// A hintConn is a connection to a node on wire 0.3 whose leader hints name the addresses of the proxy. Otherwise the
-// client would ignore them, or bypass the proxy.
+// A hintConn wraps a wire 0.3 connection and rewrites incoming leader hints to use the proxy's addresses. Otherwise the
+// client would either ignore the hints or bypass the proxy.
 type hintConn struct {
 	net.Conn
 	proxy  *proxy
-	parse  wire.Parser // for the next frame; nil after an invalid one
+	parse  wire.Parser // parses the next frame; nil after an invalid frame
 	frames *bufio.Scanner
 	unread []byte
 }
@@ -120,7 +120,8 @@ func (c *hintConn) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// translate is a bufio.SplitFunc that yields all complete frames. From an invalid frame on, it changes nothing.
+// translate is a bufio.SplitFunc that returns all complete frames in data, with leader hints rewritten. Once it sees an
+// invalid frame, it passes the rest of the stream through unchanged.
 func (c *hintConn) translate(data []byte, _ bool) (used int, out []byte, _ error) {
 	for c.parse != nil {
 		var m wire.Message

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	watchPause    = time.Second      // the pause between two checks that the service still replies
+	watchPause    = time.Second      // delay between probes of the service
 	recoveryLease = 30 * time.Second // long enough that an expiry cannot be mistaken for a release
 )
 
@@ -26,10 +26,11 @@ type recovery struct {
 	problems []error // for each client, why its latest attempt failed; nil once it works
 }
 
-// awaitRecovery waits until every client works or is broken. returned is closed when the callers have returned.
+// awaitRecovery waits until every client has either recovered or failed permanently. The channel named returned must be
+// closed once all of the workload's callers finish.
 //
-// probeErr is set if the service stops replying first. err matches ErrStuck if a client runs out of time, and the cause
-// of ctx if that ends the wait. Calls may remain open until the clients are closed.
+// If the service stops replying first, probeErr is set. If a client does not recover in time, err matches ErrStuck; if
+// ctx interrupts the wait, err is the context's cause. Calls may remain in progress until the clients are closed.
 func awaitRecovery(
 	ctx context.Context, o *Options, clients []lockClient, returned <-chan struct{},
 ) (probeErr, err error) {
@@ -46,8 +47,9 @@ func awaitRecovery(
 		cancel()
 	}()
 
-	// Allow for the callers' last calls, a back-off, a timeout at each node of a frozen minority, and the reply. Only
-	// the pauses count as waiting, so a slow machine or service extends the limit.
+	// Allow time for the workload's last calls, one backoff delay, one timeout per frozen node (at most a minority),
+	// and the final reply. Only the pauses between probes count toward the limit, so a slow machine or service gets
+	// more time.
 	limit := 2*o.replyTimeout + time.Duration(1+len(o.Client.Addrs)/2)*clients[0].longestTimeout()
 	for waited := time.Duration(0); ; waited += watchPause {
 		reply, err := awaitReply(ending, o)
@@ -69,7 +71,7 @@ func awaitRecovery(
 			if ctx.Err() == nil {
 				continue
 			}
-			<-ending.Done() // another probe could be cut short, which would look like an outage
+			<-ending.Done() // Do not probe again: an interrupted probe would look like an outage.
 		}
 		if r.problem() == nil {
 			return nil, nil
@@ -78,7 +80,7 @@ func awaitRecovery(
 	}
 }
 
-// retry lets the callers finish, stops the i-th client's faults, and tests it until it works or ctx ends.
+// retry waits for the callers to finish, disables faults for client i, and tests it until it works or ctx is done.
 func (r *recovery) retry(ctx context.Context, i int, c lockClient, returned <-chan struct{}) {
 	select {
 	case <-returned:
@@ -135,7 +137,7 @@ func (r *recovery) note(i int, problem error) {
 	r.problems[i] = problem
 }
 
-// problem describes the clients that do not work yet, or returns nil if there are none.
+// problem returns the joined errors of all clients that have not yet recovered, or nil if there are none.
 func (r *recovery) problem() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

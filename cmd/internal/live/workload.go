@@ -21,20 +21,20 @@ type workload struct {
 	stamps     int64
 	ops        []model.Op
 	grants     int
-	acquireErr error // error of the last acquire that failed
+	acquireErr error // most recent acquire error
 }
 
 func newWorkload(o *Options) *workload {
 	w := &workload{options: o, began: time.Now()}
-	for i := range o.Keys { // keys that no other run uses
+	for i := range o.Keys { // Include the start time so that the keys are unique to this run.
 		w.keys = append(w.keys, fmt.Sprintf("live-%x-%d", w.began.UnixNano(), i))
 	}
 	return w
 }
 
-// run lets callers acquire and release until ctx ends, Duration is over, OpsMax operations are recorded, or a client
-// breaks. It returns at that moment. The callers then finish what they have begun, and the channel is closed when all
-// of them have returned.
+// run starts the callers and blocks until ctx is done, Duration elapses, OpsMax operations are recorded, or a client
+// fails permanently. The callers finish their current operations in the background; the returned channel is closed when
+// all of them are done.
 func (w *workload) run(ctx context.Context, clients []lockClient) <-chan struct{} {
 	ctx, end := context.WithTimeout(ctx, w.options.Duration)
 	defer end()
@@ -60,7 +60,7 @@ func (w *workload) run(ctx context.Context, clients []lockClient) <-chan struct{
 	return returned
 }
 
-// outage describes the outage that made a probe fail with err. All callers must have returned.
+// outage builds the Outage for a probe that failed with err. It must not be called until all callers have finished.
 func (w *workload) outage(err error) *Outage {
 	last := model.Always
 	for _, op := range w.ops {
@@ -81,7 +81,8 @@ func (w *workload) isFull() bool {
 	return len(w.ops) >= w.options.OpsMax
 }
 
-// stamp returns the next stamp. Reading the clock under the mutex keeps positions and times in the same order.
+// stamp returns the next sequence number and the current time. It reads the clock under the mutex so that both increase
+// together.
 func (w *workload) stamp() model.Stamp {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -114,7 +115,7 @@ func (w *workload) acquire(c lockClient, process int32, random *rand.Rand) {
 		defer cancel()
 	}
 
-	// The times are whole seconds, so that the history records them as the service gets them (rule seconds).
+	// Use whole seconds so that the client does no rounding and the history matches the wire (rule seconds).
 	key := random.IntN(len(w.keys))
 	wait := drawSeconds(random)
 	lease := drawSeconds(random)
@@ -146,7 +147,8 @@ func (w *workload) acquire(c lockClient, process int32, random *rand.Rand) {
 	w.release(g, process, int32(key))
 }
 
-// drawSeconds returns a wait or a lease. It favours the minimum, because an abandoned grant idles its key for so long.
+// drawSeconds returns a random wait or lease duration. It favors the one-second minimum because an abandoned grant
+// blocks its key for the whole lease.
 func drawSeconds(random *rand.Rand) time.Duration {
 	if random.IntN(5) == 0 {
 		return 2 * time.Second

@@ -17,7 +17,7 @@ import (
 	"ticketing/sim/tool/bench"
 )
 
-// A benchmark has the result of "ticketsim bench" for one client.
+// A benchmark holds the results of "ticketsim bench" for one client.
 type benchmark struct {
 	Name string
 	Rows []bench.Row
@@ -28,7 +28,7 @@ func runBenchmark(ctx context.Context, name string, a *adapter.Adapter) (benchma
 	return benchmark{Name: name, Rows: rows}, err
 }
 
-// benchOurs measures the clients of this repository. The core comes first, because the others are compared with it.
+// benchOurs benchmarks this repository's clients. The first result is the core's, which serves as the baseline.
 func benchOurs(ctx context.Context) ([]benchmark, error) {
 	var all []benchmark
 	for _, c := range []struct{ name, guest string }{{"core", ""}, {"full", "full"}, {"example", "./sim/example"}} {
@@ -56,15 +56,15 @@ func (b benchmark) Table() (string, error) {
 	return table.String(), err
 }
 
-// aheadBelow is the fraction of the core's failures below which a client is ahead. A smaller lead can be chance: in
-// five samples of eight seeds, the core itself got down to 0.58 of its own share.
+// aheadBelow is the threshold for marking a client as "ahead", as a fraction of the core's failure rate. A smaller lead
+// may be noise: across five samples of eight seeds, the core measured as low as 0.58 times its own baseline.
 const aheadBelow = 0.5
 
-// Against returns the table cell that compares the client's outage i with ours.
+// Against returns the table cell that compares b with our client during outage i.
 func (b benchmark) Against(ours benchmark, i int) string {
 	r := &b.Rows[i]
 	switch {
-	case r.Hung > 0: // A caller that hangs makes no more calls, so a low share of failures is no merit.
+	case r.Hung > 0: // Hung callers stop making calls, so a low failure rate would be misleading.
 		return "calls hang"
 	case r.NoLockPercent() >= aheadBelow*ours.Rows[i].NoLockPercent():
 		return ""
@@ -79,27 +79,27 @@ var chartText string
 
 var chartTemplate = template.Must(template.New("chart").Parse(chartText))
 
-// The layout of the chart, in pixels. It has two panels side by side, in which each outage is a group of bars.
+// Chart layout, in pixels. The chart has two side-by-side panels, each with one group of bars per outage.
 const (
 	chartTop   = 84  // below the legend and the titles
-	panelLeft  = 120 // right of the names of the outages
+	panelLeft  = 120 // to the right of the outage names
 	panelWidth = 400
 	barMax     = 270 // leaves room in the panel for the label
 	barPitch   = 12
 	groupGap   = 10
 )
 
-// colors is the palette of Okabe and Ito, which colour-blind readers can tell apart.
+// colors is the colorblind-safe Okabe-Ito palette.
 var colors = [...]string{"#0072b2", "#56b4e9", "#009e73", "#e69f00", "#d55e00", "#cc79a7", "#f0e442", "#000000"}
 
-// A mark is a text or a labelled bar of the chart.
+// A mark is a chart element: a piece of text or a labeled bar.
 type mark struct {
 	X, Y, Width int
 	Color, Text string
 	Hatched     bool
 }
 
-// End returns the x at which the bar ends.
+// End returns the x coordinate of the bar's right edge.
 func (m mark) End() int { return m.X + m.Width }
 
 // panels describes the two halves of the chart.
@@ -107,11 +107,11 @@ var panels = [...]struct {
 	title, format string
 	value         func(*bench.Figures) float64
 }{
-	{"acquires that got no lock (less is better)", "%.1f%%", (*bench.Figures).NoLockPercent},
-	{"grants per second (more is better)", "%.1f", (*bench.Figures).GrantsPerSecond},
+	{"acquires that got no lock (lower is better)", "%.1f%%", (*bench.Figures).NoLockPercent},
+	{"grants per second (higher is better)", "%.1f", (*bench.Figures).GrantsPerSecond},
 }
 
-// renderChart draws the clients side by side, as SVG.
+// renderChart returns an SVG bar chart that compares the clients.
 func renderChart(clients []benchmark) ([]byte, error) {
 	var legend, titles, outages, bars []mark
 	groupTop := func(outage int) int { return chartTop + outage*(len(clients)*barPitch+groupGap) }
@@ -149,7 +149,7 @@ func renderChart(clients []benchmark) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// largest returns the largest value of any client in any outage, and at least 1.
+// largest returns the maximum of value over all clients and outages. The result is at least 1.
 func largest(clients []benchmark, value func(*bench.Figures) float64) float64 {
 	found := 1.0
 	for _, client := range clients {

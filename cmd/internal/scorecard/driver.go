@@ -20,7 +20,7 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// A driver is what the page says about one client.
+// A driver holds the description and test results for one of the vendor's clients.
 type driver struct {
 	Name    string
 	About   string
@@ -29,17 +29,17 @@ type driver struct {
 
 	benchmark benchmark
 	known     spec.Known
-	problems  []string // why the results must not be published
+	problems  []string // failures that prevent the page from being written
 }
 
-// A defect is a description with its replay file.
+// A defect describes a known client bug and the replay file that reproduces it.
 type defect struct {
 	Name, Title, Text string
 	Replay            *replay.File
-	Command           string // runs Replay
+	Command           string // shell command that replays the defect
 }
 
-// testDriver builds, tests and measures the driver in dir.
+// testDriver builds, tests and benchmarks the driver in dir.
 func testDriver(ctx context.Context, dir string) (*driver, error) {
 	d, err := load(dir)
 	if err != nil {
@@ -54,13 +54,13 @@ func testDriver(ctx context.Context, dir string) (*driver, error) {
 	}
 	d.replayDefects(a)
 	if err := d.sweep(ctx, a, seeds); err != nil || len(d.problems) > 0 {
-		return d, err // No page is written, and a new crash would end the benchmark before it is reported.
+		return d, err // Skip the benchmark: no page will be written, and a crash there would hide the problems.
 	}
 	d.benchmark, err = runBenchmark(ctx, d.Name, a)
 	return d, err
 }
 
-// load reads the files of the driver in dir.
+// load reads the driver's description, known violations and defects from dir.
 func load(dir string) (*driver, error) {
 	about, err := os.ReadFile(path.Join(dir, "about.md"))
 	if err != nil {
@@ -82,7 +82,7 @@ func load(dir string) (*driver, error) {
 	return d, err
 }
 
-// loadDefect reads the two files whose names start with stem.
+// loadDefect reads stem.md and stem.replay.
 func loadDefect(stem string) (defect, error) {
 	text, err := os.ReadFile(stem + ".md")
 	if err != nil {
@@ -102,18 +102,18 @@ func loadDefect(stem string) (defect, error) {
 	}, nil
 }
 
-// replayDefects notes a problem for each replay file that does not show its violation.
+// replayDefects records a problem for each replay file that no longer reproduces its violation.
 func (d *driver) replayDefects(a *adapter.Adapter) {
 	s := sweep.NewSession(a)
 	defer s.Close()
 	for _, x := range d.Defects {
 		if res := s.Replay(x.Replay, false).Result; res.Verdict != sim.Violation || !x.Replay.Expects(res) {
-			d.problems = append(d.problems, fmt.Sprintf("%s: %s no longer shows:\n%s", d.Name, x.Name, x.Command))
+			d.problems = append(d.problems, fmt.Sprintf("%s: %s no longer reproduces:\n%s", d.Name, x.Name, x.Command))
 		}
 	}
 }
 
-// sweep runs the first n seeds, and notes a problem if one fails in a way that is not known.
+// sweep runs the first n seeds and records a problem if it finds a failure not listed in known.txt.
 func (d *driver) sweep(ctx context.Context, a *adapter.Adapter, n uint64) (err error) {
 	d.Sweep, err = sweep.Run(ctx, sweep.Options{
 		Spec: sim.Spec{Known: d.known}, Seeds: sweep.Range{To: n}, Workers: runtime.GOMAXPROCS(0), Adapter: a,

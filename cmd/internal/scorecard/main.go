@@ -2,19 +2,19 @@
 //
 //	go run ./cmd/internal/scorecard [-check]
 //
-// It builds and sweeps each driver, replays its defects, and runs the benchmark of availability for the drivers and for
-// our own clients. The directory of a driver has these files:
+// It builds and sweeps each driver, replays its defects, and runs the availability benchmark on both the drivers and
+// our own clients. Each driver's directory contains:
 //
-//	build, run            scripts that build and start it
-//	about.md              a paragraph on the client
-//	known.txt             the violations that have been investigated; see spec.Known
-//	defects/NAME.md       a title, what a caller sees, what it assumes of the server, whether it shows in real time
-//	defects/NAME.replay   a shrunk run that shows the defect
+//	build, run            scripts that build and start the driver
+//	about.md              a short description of the client
+//	known.txt             violations that have been investigated; see spec.Known
+//	defects/NAME.md       a defect's title, symptom, cause, server assumptions and real-time reproduction
+//	defects/NAME.replay   a shrunk run that reproduces the defect
 //
-// The exit status is 1, and nothing is written, if a run fails in a way that is not known or a replay file no longer
-// shows its defect. With -check it is also 1 if the page would change in anything but its counts of seeds and its
-// section on availability; that comparison ignores what only one seed has broken or exercised. The status is 2 if a
-// client cannot be tested or measured.
+// If a sweep finds a new failure or a replay file no longer reproduces its defect, scorecard writes nothing and exits
+// with status 1. With -check, it also exits with status 1 if the page is out of date, ignoring seed counts, the
+// Availability section, and verdicts based on a single seed. Status 2 means that a client could not be tested or
+// benchmarked.
 package main
 
 import (
@@ -33,7 +33,7 @@ const (
 	driversDir = "sim/drivers"
 	pageFile   = driversDir + "/SCORECARD.md"
 	chartFile  = driversDir + "/availability.svg"
-	seeds      = 300 // of each driver
+	seeds      = 300 // seeds to sweep per driver
 )
 
 func main() {
@@ -59,7 +59,7 @@ func main() {
 	}
 }
 
-// run writes or checks the page, and returns the reasons for status 1.
+// run writes or checks the page. If it returns any problems, the command exits with status 1.
 func run(ctx context.Context, check bool) (problems []string, err error) {
 	entries, err := os.ReadDir(driversDir)
 	if err != nil {

@@ -23,7 +23,7 @@ var pageText string
 
 var pageTemplate = template.Must(template.New("page").Parse(pageText))
 
-// render returns the page. The first of the clients is the one that the others are compared with.
+// render returns the scorecard as Markdown. It uses clients[0] as the baseline for comparisons.
 func render(drivers []*driver, clients []benchmark) ([]byte, error) {
 	var b bytes.Buffer
 	err := pageTemplate.Execute(&b, map[string]any{
@@ -33,17 +33,17 @@ func render(drivers []*driver, clients []benchmark) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// smallPrint matches the counts of seeds, which nearly every change to the simulator moves.
+// smallPrint matches the seed counts, which vary with almost any change to the simulator.
 var smallPrint = regexp.MustCompile(` <sub>[^<]*</sub>`)
 
-// oneSeed matches a verdict that rests on a single seed, which comes and goes with the version of a runtime.
+// oneSeed matches a verdict based on a single seed. Such verdicts can flip between versions of a language runtime.
 var oneSeed = regexp.MustCompile(`<sub>1( of \d+)?</sub>`)
 
-// availability matches the section with the benchmark, up to the next heading. Its figures move like the small print.
+// availability matches the Availability section, whose metrics vary with almost any change to the simulator.
 var availability = regexp.MustCompile(`(?s)\n## Availability\n.*?\n## `)
 
-// compare returns the differences between two pages, or "" if there are none. It ignores their small print, their
-// section on availability, and the cells whose verdict rests on one seed in either page.
+// compare returns a diff of two pages, or "" if they match. It ignores seed counts, the Availability section, and any
+// cell whose verdict in either page is based on a single seed.
 func compare(old, page []byte) string {
 	heading := []byte("\n## ")
 	old, page = availability.ReplaceAll(old, heading), availability.ReplaceAll(page, heading)
@@ -74,7 +74,7 @@ func (d *driver) Rule(i int) string {
 	return string(t.Status())
 }
 
-// Others returns the table cell for the properties that are not invariants.
+// Others returns the table cell for properties other than invariants, such as linearizability.
 func (d *driver) Others() string {
 	var cells []string
 	for _, id := range d.Sweep.ViolationIDs() {

@@ -10,15 +10,16 @@ import (
 	"syscall"
 )
 
-// Shutdown returns the signals that ask a command to stop: SIGINT, SIGTERM and SIGHUP. It omits any that were ignored
-// at startup, as SIGHUP is under nohup, because [signal.Notify] would enable them again, in child processes too.
+// Shutdown returns the signals that ask a command to stop: SIGINT, SIGTERM and SIGHUP. It omits signals that were
+// ignored at startup, such as SIGHUP under nohup, because [signal.Notify] would re-enable them for this process and its
+// children.
 //
 // SIGTERM is always included, because the Go runtime replaces its inherited disposition before main starts.
 func Shutdown() []os.Signal {
 	return slices.DeleteFunc([]os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP}, signal.Ignored)
 }
 
-// Output returns a writer to w that survives a broken pipe once ctx is done, and then writes to fallback instead.
+// Output wraps w so that, once ctx is done, a write to a broken pipe is redirected to fallback.
 //
 // Ctrl-C interrupts a whole pipeline, such as "ticketsim sweep | tee log". Without this writer, SIGPIPE would kill the
 // command while it saves and prints its results. Until ctx is done, a broken pipe ends the command as usual.

@@ -1,3 +1,3 @@
-// Package interop tests ticketd and our client against the clients that Ticketing's vendor publishes. It contains only
-// tests, which are skipped unless a flag names an installed client. The script .ci/interop installs and runs them.
+// Package interop tests ticketd and our client against the vendor's published clients. Run .ci/interop to install those
+// clients and run the tests. Each test is skipped unless a flag points to an installed client.
 package interop

@@ -1,9 +1,9 @@
-// Command worker sweeps a range of seeds until one fails, or model-checks a scope. Command mutants compiles it with
-// mutants and runs it.
+// Command worker sweeps a range of seeds until one fails, or model-checks a scope. The mutants command builds it with
+// the mutants compiled in and runs it as a child process.
 //
-// Its argument is a [job.Job] in JSON. It prints a [job.Kill] in JSON and exits with status 0. Status 1 means
-// that it could not run the job. Any other status is a crash that no single seed shows: one before the first
-// seed, or one that depends on earlier seeds.
+// It takes a JSON-encoded [job.Job] as its argument, prints a JSON-encoded [job.Kill], and exits with status 0. Status
+// 1 means that it could not run the job. Any other status indicates a crash that cannot be attributed to one seed,
+// because it happened before the first seed or depends on earlier seeds.
 package main
 
 import (
@@ -90,13 +90,13 @@ func sweepSeeds(j job.Job) (kill job.Kill, err error) {
 	}
 }
 
-// broken repeats the run of r, and returns all invariants that report the mutant.
+// broken reruns r's seed and returns every invariant the run violates.
 func broken(client *adapter.Adapter, r *sim.Result) (none rule.Set) {
 	if r.Crashed() {
 		return none
 	}
 	session := sweep.NewSession(client)
 	defer session.Close()
-	again, _ := session.Run(r.Seed, sim.Config{Spec: r.Spec}) // The scenario has run before.
+	again, _ := session.Run(r.Seed, sim.Config{Spec: r.Spec}) // The spec already ran once, so it is valid.
 	return again.Score.Broken
 }

@@ -1,6 +1,6 @@
 """Lets TestPython call the vendor's client: caller.py ADDRS SECRET CA_FILE
 
-Each line of input is a call, and is answered by one line of JSON:
+Reads one call per line and prints each result as a line of JSON:
 
     acquire KEY WAIT    the token, or 0 if the wait ran out
     release             whether the latest grant was released

@@ -1,5 +1,5 @@
-// Pairs is the workload of BenchmarkPairs for our client; keep it equivalent to pairs.rs. It prints the elapsed time
-// in nanoseconds.
+// Pairs runs the BenchmarkPairs workload with our client and prints the elapsed time in nanoseconds. Keep it in sync
+// with pairs.rs.
 //
 //	pairs ADDR CALLERS KEYS ROUNDS
 package main

@@ -1,5 +1,5 @@
-//! The workload of BenchmarkPairs for the vendor's client; keep it equivalent to pairs.go. It prints the elapsed time
-//! in nanoseconds.
+//! Runs the BenchmarkPairs workload with the vendor's client and prints the elapsed time in nanoseconds. Keep it in
+//! sync with pairs.go.
 //!
 //!     pairs ADDR CALLERS KEYS ROUNDS
 
