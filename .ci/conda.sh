@@ -1,10 +1,11 @@
 # Installs pinned programs for .ci/selftest and .ci/regenerate, which source this file.
 
-# The vendor's clients run on these. A driver's runs depend on its runtime, and the scorecard on the runs.
+# Toolchains for the vendor's clients. They are pinned because the runtime version affects a driver's runs, and
+# therefore the scorecard.
 toolchains=(python=3.11.14 pip=26.2.1 rust=1.90.0)
 
-# conda_install uses micromamba to install packages from conda-forge, and puts them first in PATH. They stay in the
-# user's cache, because built drivers use them.
+# conda_install installs conda-forge packages with micromamba and prepends them to PATH. The packages are kept in the
+# user's cache because built drivers depend on them.
 conda_install() {
   local prefix
   prefix=${XDG_CACHE_HOME:-$HOME/.cache}/ticketing-selftest/$(echo "$*" | cksum | cut -d ' ' -f 1)

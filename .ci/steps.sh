@@ -1,17 +1,17 @@
 # Runs the steps of .ci/nightly or .ci/selftest, which source this file and then call main.
 #
-# A step is a function step_NAME, and its status is that of its first command that fails. Status and output are saved in
-# OUT/steps/NAME, where the step can leave other files too: that directory is $keep. The report shows a step that has
-# passed in this night, and any other until it runs again. It also includes every sweep whose --out is under OUT.
+# Each step is a function named step_NAME, and its status comes from its first failing command. The status and output
+# are saved in OUT/steps/NAME, which the step can access as $keep to store other files. The report lists a passing step
+# only for the current run, and any other step until it is rerun. It also includes every sweep whose --out is under OUT.
 #
-# The exit status is that of the report, which weighs all of this. Without the step report, it is that of the first step
-# that fails. A signal stops the current step, which keeps its results.
+# The script exits with the report's status, which takes all these results into account. Without the report step, it
+# exits with the first failing step's status. A signal stops the current step but preserves its results.
 set -uo pipefail
 root=$(dirname "$0")/..
 export GOFLAGS="${GOFLAGS:-} -buildvcs=false"
 
-# refuse reports why the steps cannot start. Use it instead of exit: main first marks the steps as unfinished, so that a
-# later report cannot pass on their earlier results, and then exits with status 2.
+# refuse reports why the steps cannot start. Use it instead of exit, so that main can mark the steps as unfinished
+# before exiting with status 2. Otherwise a later report could pass based on stale results.
 refused=''
 refuse() {
   echo "$0: $*" >&2
@@ -24,12 +24,12 @@ PATH=${work:+$work:}$PATH
 ticketsim=$work/ticketsim
 report_flags=()
 
-# fail notes the status of the current step, unless that has failed before.
+# fail sets the current step's status, unless the step has already failed.
 fail() { status=${status:-$1}; }
 
-# run executes a command, and the step goes on even if that fails. It uses the background because bash defers traps
-# during a foreground command. Bash makes a background command ignore SIGINT and SIGQUIT, so run restores both to what
-# the script inherited.
+# run executes a command and records any failure without aborting the step. The command runs in the background because
+# bash defers traps while a foreground command is running. Bash makes background commands ignore SIGINT and SIGQUIT, so
+# run restores the dispositions the script inherited.
 run() {
   [ -z "$stopped" ] || { fail 143 && return; }
   echo "+ $*" >&2
@@ -39,7 +39,7 @@ run() {
   wait $! || fail $?
 }
 
-# needs fails, and marks the step as skipped, unless a program is installed.
+# needs checks that a program is installed. If it is not, needs marks the step as skipped and fails.
 needs() {
   command -v "$1" >/dev/null && return
   echo "$0: skipping the step $step, which needs $1" >&2
@@ -62,7 +62,7 @@ record() {
   keep=$(directory "$1")
   "step_$1" > >(save "$keep/stdout") 2> >(save "$keep/stderr" >&2) || fail 2
   [ -z "$stopped" ] || fail 143
-  if [ ! -f "$keep/exit-status" ]; then # Otherwise the report would pass on whatever results are left.
+  if [ ! -f "$keep/exit-status" ]; then # Fail, or the report could pass based on partial results.
     mkdir -p "$keep"
     echo "$0: $keep was removed during the run" | tee -a "$keep/stderr" >&2
     fail 2
@@ -73,11 +73,12 @@ record() {
 
 step_report() { run "$ticketsim" report "$out" ${report_flags[@]+"${report_flags[@]}"}; }
 
-# retire_report removes what the report in $out has said, so that it cannot pass for the next one, whatever keeps that
-# from being written. Call it before anything can fail, with the steps that are to run.
+# retire_report removes the previous report from $out, so that it cannot be mistaken for the new one if this run fails
+# to write a report. Call it before anything can fail, passing the steps to run.
 retire_report() {
   local file
-  # A report ends a night. Unless it is only written again, a new night begins, in which no step has passed yet.
+  # An existing report means the previous run finished. Unless we are only regenerating that report, a new run is
+  # starting, so clear the steps that passed.
   if [ -e "$out/findings.json" ] && [ "$*" != report ]; then
     for file in "$out"/steps/*/exit-status; do
       ! grep -qsx 0 "$file" || rm -rf "${file%/*}"
@@ -86,7 +87,7 @@ retire_report() {
   rm -f "$out"/{summary.md,junit.xml,report.html,findings.json} || refuse "cannot remove the previous report"
 }
 
-# main runs the given steps, with their results in $out.
+# main runs the given steps and saves their results in $out.
 main() {
   local step dir result=''
   [ "$*" = report ] || rm -rf "$out/steps/arguments" "$(directory arguments)"
@@ -102,18 +103,19 @@ main() {
   done
   [ -z "$refused" ] || exit 2
 
-  # The build is a hash of the executable. These flags make that the same on every machine and in every directory, so
-  # that a report can add up the shards.
+  # A build is identified by the executable's hash. These flags make the hash independent of the machine and directory,
+  # so that the report can merge the shards.
   local compile=(env CGO_ENABLED=0 go build -C "$root" -trimpath -o "$work/ticketsim")
-  # With a stamp, a finding names its commit. Without a directory .git, Go would take the stamp from a repository
-  # further up. git may also refuse to give one, for example if the clone belongs to another user.
+  # Try to embed VCS information so that findings include the commit. Skip this if there is no .git directory, because
+  # Go would use an enclosing repository instead. Fall back if git fails, for example because another user owns the
+  # clone.
   { [ -d "$root/.git" ] && "${compile[@]}" -buildvcs=auto ./cmd/ticketsim 2>/dev/null; } ||
     "${compile[@]}" ./cmd/ticketsim || exit 2
   if [ "$ticketsim" != "$work/ticketsim" ]; then
     mkdir -p "${ticketsim%/*}" && mv -f "$work/ticketsim" "$ticketsim" || exit 2
   fi
   stopped=''
-  # Ctrl-C may also end the reader of this script's output, and SIGPIPE would then replace the exit status.
+  # Ctrl-C may also kill the process reading our output. Ignore SIGPIPE so that it does not replace the exit status.
   trap 'stopped=1; trap "" PIPE; kill "${!-}" 2>/dev/null' HUP INT TERM
   for step; do
     status=''

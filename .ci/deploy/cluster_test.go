@@ -15,11 +15,11 @@ import (
 
 const root = "../.."
 
-// seeds gives each of eight shards about 4,000 seeds. The first chunks are short, so shard 0 writes a checkpoint
-// when most of its work is still to do.
+// seeds gives each of the eight shards about 4,000 seeds. The first chunks are short, so shard 0 writes a checkpoint
+// while most of its work still remains.
 const seeds = "--seeds=4000..36864"
 
-// TestCluster runs the manifests on a real control plane. ".ci/selftest cluster" installs the programs that it needs.
+// TestCluster runs the manifests on a real control plane. ".ci/selftest cluster" installs the required programs.
 func TestCluster(t *testing.T) {
 	for _, program := range []string{"kube-apiserver", "kube-controller-manager", "kubectl", "etcd", "bwrap"} {
 		if _, err := exec.LookPath(program); err != nil {
@@ -42,7 +42,7 @@ func TestCluster(t *testing.T) {
 	checkFullClient(n)
 }
 
-// checkFullClient sweeps the guest that the image has in compiled form.
+// checkFullClient sweeps the full client, which is precompiled into the image.
 func checkFullClient(n *node) {
 	for _, argument := range []string{"--client=full", "--seeds=0..8", "--out=/findings/full-$(JOB_COMPLETION_INDEX)"} {
 		n.addArgument("sweep", argument)
@@ -57,7 +57,7 @@ func checkTicketd(n *node) {
 	n.runUntil("ticketd", func() bool {
 		found := n.find("ticketd-")
 		require.LessOrEqual(n.t, len(found), 1, "ticketd exited")
-		return len(found) == 1 && strings.Contains(readSoFar(found[0].logFile), "node 2 listens")
+		return len(found) == 1 && strings.Contains(readSoFar(found[0].logFile), "node 2 listening")
 	})
 }
 
@@ -79,7 +79,7 @@ func checkEviction(t *testing.T, n *node) {
 	require.Contains(t, readSoFar(n.find("first-0-")[1].logFile), "shard 0/8")
 }
 
-// checkReport compares the merged shards with a sweep on one machine. No seed may be missing or have run twice.
+// checkReport compares the merged shards with a single-machine sweep to verify that every seed ran exactly once.
 func checkReport(t *testing.T, n *node) {
 	n.kubectl("create", "job", "--from=cronjob/sweep-report", "report")
 	require.Equal(t, 1, n.finish("report").Succeeded)
@@ -98,7 +98,7 @@ func checkReport(t *testing.T, n *node) {
 
 // checkFailedShard breaks one shard. It must not be retried or stop the others, and the report must fail.
 func checkFailedShard(t *testing.T, n *node) {
-	// The shard cannot take its lock, but keeps the results of the first job.
+	// Prevent the shard from taking its lock, but leave the first job's results in place.
 	lock := filepath.Join(n.claims, "findings/shard-3/lock")
 	require.NoError(t, os.Remove(lock))
 	require.NoError(t, os.Symlink("/no/such/file", lock))

@@ -20,10 +20,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// patience bounds each wait. It is long enough for an overloaded machine.
+// waitTimeout limits each wait. It is generous enough for an overloaded machine.
 const patience = 5 * time.Minute
 
-// A controlPlane is etcd, kube-apiserver and kube-controller-manager on loopback. It stops when the test ends.
+// A controlPlane runs etcd, kube-apiserver and kube-controller-manager on loopback until the test ends.
 type controlPlane struct {
 	t      *testing.T
 	dir    string // working directory of the servers
@@ -44,7 +44,7 @@ func startControlPlane(t *testing.T) *controlPlane {
 	etcd, peer := "http://127.0.0.1:"+ports[0], "http://127.0.0.1:"+ports[1]
 	c := &controlPlane{t: t, dir: t.TempDir(), url: "https://127.0.0.1:" + ports[2], token: rand.Text()}
 	c.client.Timeout = patience
-	// The API server signs its own certificate, which does not exist yet.
+	// Skip verification, because the API server's self-signed certificate does not exist yet.
 	c.client.Transport = &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
@@ -79,14 +79,14 @@ func freePorts(t *testing.T, n int) (ports []string) {
 	return ports
 }
 
-// serve starts a server. bwrap ends it even if the test is killed.
+// serve starts a server under bwrap, which stops it even if the test is killed.
 func (c *controlPlane) serve(name string, args ...string) {
 	cmd := exec.Command("bwrap", append([]string{"--die-with-parent", "--dev-bind", "/", "/", name}, args...)...)
 	cmd.Dir = c.dir
 	start(c.t, name, cmd)
 }
 
-// kubectl runs kubectl in the root of the repository. Warnings of the API server fail the test.
+// kubectl runs kubectl from the repository root. API server warnings fail the test.
 func (c *controlPlane) kubectl(args ...string) string {
 	cmd := exec.Command("kubectl", append([]string{"--warnings-as-errors"}, args...)...)
 	cmd.Dir = root
@@ -128,7 +128,8 @@ func (c *controlPlane) has(path string) bool {
 	return err == nil
 }
 
-// await polls done. Unlike require.Eventually it stays in the test's goroutine, so done may fail the test.
+// await polls until done returns true. Unlike require.Eventually, it runs done on the test's goroutine, so done may
+// fail the test.
 func await(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	t.Log("waiting for", what)
@@ -137,7 +138,7 @@ func await(t *testing.T, what string, done func() bool) {
 	}
 }
 
-// output runs a command that must succeed, and returns its standard output.
+// output runs cmd and returns its standard output. It fails the test if cmd fails.
 func output(t *testing.T, cmd *exec.Cmd) string {
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
@@ -146,14 +147,14 @@ func output(t *testing.T, cmd *exec.Cmd) string {
 	return string(stdout)
 }
 
-// A process runs in the background, at most until the test ends.
+// A process is a background command that is killed when the test ends.
 type process struct {
 	cmd     *exec.Cmd
 	logFile string
 	exited  chan struct{}
 }
 
-// start starts cmd. A failed test prints the end of its output.
+// start runs cmd in the background. If the test fails, it logs the tail of cmd's output.
 func start(t *testing.T, name string, cmd *exec.Cmd) *process {
 	p := &process{cmd: cmd, logFile: filepath.Join(t.TempDir(), "log"), exited: make(chan struct{})}
 	log, err := os.Create(p.logFile)
@@ -162,12 +163,12 @@ func start(t *testing.T, name string, cmd *exec.Cmd) *process {
 	cmd.Stdout, cmd.Stderr = log, log
 	require.NoError(t, cmd.Start())
 	go func() {
-		_ = cmd.Wait() // see status
+		_ = cmd.Wait() // the status method reports the exit code
 		close(p.exited)
 	}()
 
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may have exited
+		_ = cmd.Process.Kill() // the process may have exited already
 		<-p.exited
 		if text := readSoFar(p.logFile); t.Failed() {
 			t.Logf("%s:\n%s", name, text[max(0, len(text)-1500):])
@@ -186,7 +187,7 @@ func (p *process) status() (status int, exited bool) {
 	}
 }
 
-// readSoFar returns the text of a file that may not exist yet.
+// readSoFar returns a file's current contents, or "" if it does not exist yet.
 func readSoFar(file string) string {
 	text, _ := os.ReadFile(file)
 	return string(text)

@@ -13,13 +13,13 @@ import (
 
 // An image is a stage of the Containerfile.
 type image struct {
-	files      map[string]string // from the path in the image to the path on this machine
+	files      map[string]string // maps paths in the image to paths on the host
 	entrypoint []string
 	env        []string
 }
 
-// buildImages runs the Containerfile's commands in a copy of the repository. It returns the images by their names in
-// the manifests.
+// buildImages runs the Containerfile's commands in a copy of the repository. It returns the images, keyed by the names
+// the manifests use.
 func buildImages(t *testing.T) map[string]*image {
 	text, err := os.ReadFile(root + "/.ci/deploy/Containerfile")
 	require.NoError(t, err)

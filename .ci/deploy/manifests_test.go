@@ -1,4 +1,4 @@
-// Package deploy checks the manifests in this directory with kubeconform, and runs them on a Kubernetes control plane.
+// Package deploy validates this directory's manifests with kubeconform and runs them on a Kubernetes control plane.
 package deploy
 
 import (

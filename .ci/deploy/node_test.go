@@ -19,7 +19,7 @@ const (
 	podsPath      = namespacePath + "/pods/"
 )
 
-// A pod has the fields of a Kubernetes Pod that a node uses.
+// A pod holds the subset of Kubernetes Pod fields that node needs.
 type pod struct {
 	Metadata struct {
 		Name, DeletionTimestamp string
@@ -50,19 +50,19 @@ type volume struct {
 	Secret                *struct{ SecretName string }
 }
 
-// A node stands in for the scheduler and a kubelet. It runs the command of each pod with bwrap: as process 1, without
-// a network, in a read-only file system that has only the image's files and the pod's volumes.
+// A node stands in for the scheduler and a kubelet. It runs each pod's command under bwrap as PID 1, with no network
+// and a read-only file system containing only the image's files and the pod's volumes.
 type node struct {
 	*controlPlane
 	images     map[string]*image
-	claims     string       // has a directory for each PersistentVolumeClaim
-	containers []*container // in the order of their start
+	claims     string       // contains one subdirectory per PersistentVolumeClaim
+	containers []*container // in the order they were started
 }
 
 type container struct {
 	*process
 	pod      string
-	pid      int // of the pod's command; bwrap does not forward signals
+	pid      int // PID of the pod's command, needed because bwrap does not forward signals
 	stopping bool
 }
 
@@ -78,7 +78,7 @@ func (n *node) runUntil(what string, done func() bool) {
 	})
 }
 
-// sync starts or stops the command of a pod, and reports its phase.
+// sync starts or stops a pod's command and reports the pod's phase to the API server.
 func (n *node) sync(p *pod) {
 	name := p.Metadata.Name
 	switch p.Status.Phase {
@@ -148,7 +148,7 @@ func (n *node) startContainer(p *pod) {
 	n.containers = append(n.containers, &container{process: started, pod: p.Metadata.Name, pid: info.PID})
 }
 
-// mounts returns the flags of bwrap that make the file system of a pod.
+// mounts returns the bwrap flags that set up a pod's file system.
 func (n *node) mounts(p *pod) []string {
 	spec := p.Spec.Containers[0]
 	flags := []string{"--proc", "/proc", "--dev", "/dev"}

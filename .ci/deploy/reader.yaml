@@ -1,11 +1,11 @@
-# A pod from which "kubectl cp" copies the results. That command needs tar, which the image of ticketsim lacks.
+# A helper pod for copying results with "kubectl cp", which needs tar. The ticketsim image does not include tar.
 apiVersion: v1
 kind: Pod
 metadata:
   name: reader
 spec:
   restartPolicy: Never
-  terminationGracePeriodSeconds: 1 # as process 1, sleep ignores SIGTERM
+  terminationGracePeriodSeconds: 1 # sleep ignores SIGTERM when running as PID 1
   automountServiceAccountToken: false
   securityContext: {runAsNonRoot: true, runAsUser: 65532, seccompProfile: {type: RuntimeDefault}}
   containers:

@@ -1,6 +1,6 @@
-# A nightly sweep in eight shards. Each shard has a directory on the volume and runs seeds that it has not run before.
-# A pod exits with status 1 if it finds a violation. In the morning, a second job merges the directories into a report.
-# README.md says how to build the image, start a sweep and get the report.
+# A nightly sweep split into eight shards. Each shard has its own directory on the volume and runs new seeds every
+# night. A pod exits with status 1 if it finds a violation. In the morning, a second job merges the directories into a
+# report. See README.md for how to build the image, start a sweep and get the report.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -25,7 +25,7 @@ spec:
       parallelism: 8
       backoffLimitPerIndex: 0 # a failed shard is not retried, and the others continue
       podFailurePolicy:
-        rules: # an evicted pod is replaced, and resumes from its directory
+        rules: # an evicted pod is replaced and resumes from its directory
           - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
       template:
         spec:
@@ -38,7 +38,8 @@ spec:
               args: [sweep, --for=6h, --night=$(JOB_NAME)-$(JOB_UID), --out=/findings/shard-$(JOB_COMPLETION_INDEX)]
               env:
                 - {name: JOB_COMPLETIONS, value: "8"}
-                # Each job is a night. Its name alone would not do, because a job that is started by hand can reuse one.
+                # Each job is one nightly run. The run ID includes the UID because manually started jobs can reuse a
+                # name.
                 - name: JOB_NAME
                   valueFrom: {fieldRef: {fieldPath: "metadata.labels['batch.kubernetes.io/job-name']"}}
                 - name: JOB_UID

@@ -1,5 +1,5 @@
-# A lock server for experiments and tests: three nodes in one process. State is in memory only, so a restart loses all
-# locks. Fencing tokens start from the clock, so they keep increasing.
+# A lock server for experiments and tests, with three nodes in one process. State is kept only in memory, so a restart
+# loses all locks. Fencing tokens are initialized from the clock, so they keep increasing across restarts.
 #
 #   kubectl create secret generic ticketd-secret --from-file=secret=FILE
 #   kubectl apply -f .ci/deploy/ticketd.yaml

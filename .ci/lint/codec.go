@@ -9,17 +9,19 @@ import (
 )
 
 const (
-	// These packages judge a client. If they used its codec, they would share the bugs of that, and so miss them.
+	// These packages check clients. If they used the client's codec, they would share its bugs and fail to detect them.
 	judges patterns = "checker/... model/wire03 sim/... cmd/internal/live"
 
-	// These packages below them are clients.
+	// These packages are clients themselves, so they may use the codec.
 	clients patterns = "sim/example/..."
 )
 
-// notation lists the functions and methods of package wire that convert between messages and text. They see no frame.
+// notation lists the wire functions and methods that convert between messages and text. They are allowed because they
+// never handle encoded frames.
 var notation = strings.Fields("String Describe Error ParseText")
 
-// checkCodec reports uses of the client's codec: its functions, and its constants other than those of its own types.
+// checkCodec reports uses of the client codec's functions, variables and constants. Types and enum constants are
+// allowed.
 func checkCodec(r *report, p *packages.Package) {
 	for name, o := range p.TypesInfo.Uses {
 		if o.Pkg() == nil || o.Pkg().Path() != modulePath+"client/wire" {
@@ -36,7 +38,7 @@ func checkCodec(r *report, p *packages.Package) {
 			shared = o.IsField()
 		}
 		if !shared {
-			r.add(name.Pos(), "%s must not use %s of the client's codec: use model/wire03", local(p), o.Name())
+			r.add(name.Pos(), "%s must not use %s from the client's codec: use model/wire03", local(p), o.Name())
 		}
 	}
 }

@@ -27,7 +27,7 @@ const (
 		"sync/... syscall/... unique unsafe weak"
 )
 
-// exceptions lists, by package, the forbidden imports that do not affect its results.
+// exceptions maps a package to the forbidden imports it may use because they do not affect its results.
 var exceptions = map[string]patterns{
 	"sim/internal/stack": "runtime/debug", // reads the stack of a panic
 }

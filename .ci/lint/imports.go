@@ -24,13 +24,13 @@ var rules = []struct{ packages, mayImport patterns }{
 	{packages: "checker", mayImport: "model/..." + porcupine},
 	{packages: "checker/...", mayImport: "checker/... model/... client/wire client/demux" + porcupine},
 
-	// The contract knows no client, so that no change to ours can touch it.
+	// The contract checker is client-independent, so that changes to our client cannot affect it.
 	{packages: "checker/internal/contract " + facts, mayImport: facts + " model/... client/wire"},
 
-	// The plain client is a control for false alarms only while it is independent of ours.
+	// The example client can expose false alarms only if it stays independent of our client.
 	{packages: "sim/example/locks", mayImport: "client/wire"},
 
-	// The recorder only watches events.
+	// The recorder only observes events.
 	{packages: "sim/internal/recorder", mayImport: leaves + " model/... client/wire"},
 
 	// The simulated network, clocks and choices know nothing about locks.
@@ -43,7 +43,8 @@ const (
 	leaves  = "sim/engine/choice sim/engine/clock sim/engine/state"
 )
 
-// layers has the folders of sim from the bottom up, and cmd. A package may import its own folder and lower ones.
+// layers lists the sim directories from lowest to highest, followed by cmd. A package may import only from its own
+// layer and lower ones.
 var layers = []patterns{
 	"sim/engine/...",
 	"sim/adapter/...",
@@ -59,7 +60,7 @@ var layers = []patterns{
 	"cmd/...",
 }
 
-// layerOf returns the index in layers of a package, or -1 if it is in none.
+// layerOf returns a package's index in layers, or -1 if it does not belong to a layer.
 func layerOf(path string) int {
 	return slices.IndexFunc(layers, func(layer patterns) bool { return layer.match(path) })
 }
@@ -91,7 +92,7 @@ func checkImports(r *report, p *packages.Package) {
 	}
 }
 
-// otherPlatforms returns the files of p that its build constraints exclude here, parsed up to their imports.
+// otherPlatforms parses the imports of the files in p that build constraints exclude on this platform.
 func otherPlatforms(r *report, p *packages.Package) (files []*ast.File) {
 	for _, name := range p.IgnoredFiles {
 		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {

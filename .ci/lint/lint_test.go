@@ -10,7 +10,7 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-// Each archive in testdata is a module. Its file "want" lists the findings.
+// Each archive in testdata contains a module and a "want" file listing the expected findings.
 func TestArchives(t *testing.T) {
 	names, err := filepath.Glob("testdata/*.txtar")
 	require.NoError(t, err)

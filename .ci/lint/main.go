@@ -1,5 +1,5 @@
-// Command lint enforces the design rules that the compiler cannot: layering, the independence of the checks from the
-// client's codec, determinism and doc comments.
+// Command lint enforces design rules the compiler cannot check: import layering, determinism, doc comments, and keeping
+// the checkers independent of the client's codec.
 //
 //	lint DIRECTORY
 //
@@ -95,7 +95,7 @@ func lint(root string) ([]string, error) {
 // local returns the import path of p relative to the module.
 func local(p *packages.Package) string { return strings.TrimPrefix(p.PkgPath, modulePath) }
 
-// patterns is a space-separated list of import paths. As for the go command, "x/..." matches x and everything below it.
+// patterns is a space-separated list of import paths. As in the go command, "x/..." matches x and everything below it.
 type patterns string
 
 func (p patterns) match(path string) bool {

@@ -1,5 +1,4 @@
-// Package module tests that the main module behaves like any other: for those who depend on it, and for those who
-// compile it.
+// Package module tests that the main module can be built, imported and vendored like any other Go module.
 package module
 
 import (
@@ -12,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// sh runs a script in dir, and returns its standard output.
+// sh runs a script in dir and returns its standard output.
 func sh(t *testing.T, dir, script string) string {
 	t.Helper()
 	var stderr strings.Builder
@@ -23,8 +22,8 @@ func sh(t *testing.T, dir, script string) string {
 	return string(out)
 }
 
-// checkOut copies the repository, without the files that git ignores, to the directory ticketing in a new directory,
-// which it returns.
+// checkOut copies the repository, minus git-ignored files, to the "ticketing" subdirectory of a new temporary
+// directory. It returns the temporary directory.
 func checkOut(t *testing.T) string {
 	work := t.TempDir()
 	repo := filepath.Join(work, "ticketing")
@@ -60,7 +59,7 @@ func Test(t *testing.T) {
 }
 `
 
-// depend makes the current directory a module that depends on its neighbor ticketing, as sim/README.md says.
+// depend is a script that creates a module depending on ../ticketing, as described in sim/README.md.
 const depend = `
 	go mod init user
 	cp ../ticketing/go.sum .
@@ -80,7 +79,7 @@ func TestVendoring(t *testing.T) {
 				go mod edit -tool=ticketing/cmd/ticketsim && go mod tidy`)
 			sh(t, user, vendor)
 
-			// With -trimpath, the build cache serves both cases.
+			// -trimpath lets both subtests share the build cache.
 			printed := sh(t, user, `
 				rm -r ../ticketing
 				export GOFLAGS="$GOFLAGS -trimpath"
@@ -99,7 +98,7 @@ func TestRequiresOnlyReleases(t *testing.T) {
 	write(t, filepath.Join(user, "user.go"), "package user\n\nimport _ \"ticketing/client\"\n")
 	for line := range strings.Lines(sh(t, user, depend+"go mod tidy && go mod graph")) {
 		required, ok := strings.CutPrefix(line, "ticketing@v0.0.0 ")
-		if ok && !strings.HasPrefix(required, "golang.org/x/exp@") { // That module has no releases.
+		if ok && !strings.HasPrefix(required, "golang.org/x/exp@") { // x/exp has no tagged releases.
 			require.Regexp(t, `@[^-]+$`, required)
 		}
 	}
@@ -114,7 +113,7 @@ func TestEmbedsNoSourceAndNoOutput(t *testing.T) {
 	require.NotRegexp(t, `(?m)\.(go|out)$`, embedded)
 }
 
-// Two compilations of one source are two builds, which must not matter to a report.
+// Compiling the same source with different flags yields different build hashes. The report must accept both.
 func TestTwoCompilationsGiveOneReport(t *testing.T) {
 	work := t.TempDir()
 	printed := sh(t, "../..", "work='"+work+"'"+`

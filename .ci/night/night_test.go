@@ -46,7 +46,7 @@ func buggyCopy(t *testing.T) string {
 	return repo
 }
 
-// nightly returns the command for some steps of a night, whose results go to the directory findings of repo.
+// nightly returns a command that runs the given .ci/nightly steps and writes the results to repo/findings.
 func nightly(repo, duration string, steps ...string) *exec.Cmd {
 	c := exec.Command(filepath.Join(repo, ".ci/nightly"), steps...)
 	c.Dir = repo
@@ -55,7 +55,7 @@ func nightly(repo, duration string, steps ...string) *exec.Cmd {
 	return c
 }
 
-// requireStatus runs c with more environment variables, and returns all that it has printed.
+// requireStatus runs c with extra environment variables, checks its exit status and returns its combined output.
 func requireStatus(t *testing.T, want int, c *exec.Cmd, env ...string) string {
 	t.Helper()
 	c.Env = append(c.Env, env...)
@@ -66,7 +66,7 @@ func requireStatus(t *testing.T, want int, c *exec.Cmd, env ...string) string {
 }
 
 func TestShards(t *testing.T) {
-	// Two machines have the repository in different directories, and share the results.
+	// Simulate two machines with different checkout paths and a shared results directory.
 	machines := []string{newCopy(t), newCopy(t)}
 	out := t.TempDir()
 	sweep := func(want int, night string, shard, shards int) {
@@ -81,7 +81,7 @@ func TestShards(t *testing.T) {
 
 	sweep(2, "", 0, 2)
 
-	// The third shard is killed, and the next night has only two. One of those is run again.
+	// The third shard is killed. The next nightly run has only two shards, one of which is rerun.
 	sweep(0, "1", 2, 3)
 	require.NoError(t, os.WriteFile(filepath.Join(out, "steps/sweep-2/exit-status"), nil, 0o644))
 	sweep(0, "2", 0, 2)
@@ -90,7 +90,7 @@ func TestShards(t *testing.T) {
 	require.NotContains(t, report(0, "2"), "on build", "the script must compile reproducibly")
 
 	sweep(0, "3", 0, 2)
-	require.Contains(t, report(3, "3"), "shard-0 has begun: no results for shard 1/2")
+	require.Contains(t, report(3, "3"), "shard-0: no results for shard 1/2")
 }
 
 func TestEachNightIsAboutItsOwnClient(t *testing.T) {
@@ -98,11 +98,11 @@ func TestEachNightIsAboutItsOwnClient(t *testing.T) {
 	requireStatus(t, 1, nightly(repo, "2s", "sweep", "report"))
 
 	printed := requireStatus(t, 0, nightly(repo, "2s"), "CLIENT=./sim/example")
-	require.Contains(t, printed, "left out: core, full.")
+	require.Contains(t, printed, "(not swept in this nightly run): core, full.")
 	requireStatus(t, 0, nightly(repo, "2s", "report"), "CLIENT=./sim/example")
 
 	printed = requireStatus(t, 1, nightly(repo, "2s", "sweep", "report"))
-	require.Contains(t, printed, "left out: ./sim/example.")
+	require.Contains(t, printed, "(not swept in this nightly run): ./sim/example.")
 }
 
 func TestRedNightAndThenOneThatDoesNotCompile(t *testing.T) {
@@ -120,7 +120,7 @@ func TestRedNightAndThenOneThatDoesNotCompile(t *testing.T) {
 	left, err := os.ReadDir(filepath.Join(repo, "findings"))
 	require.NoError(t, err)
 	for _, entry := range left {
-		require.True(t, entry.IsDir() || entry.Name() == "night", "%s is left of the earlier report", entry.Name())
+		require.True(t, entry.IsDir() || entry.Name() == "night", "%s remains from the old report", entry.Name())
 	}
 }
 
@@ -132,10 +132,10 @@ func TestSignalDoesNotHideAFinding(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, c.Start())
 
-	// The log names the finding while the sweep is still running.
+	// The finding must appear in the log while the sweep is still running.
 	announcement := regexp.MustCompile(`^found \S+ in seed \d+: go run ./cmd/ticketsim run \d+$`)
 	for lines := bufio.NewScanner(log); !announcement.Match(lines.Bytes()); {
-		require.True(t, lines.Scan(), "the night ended without announcing a finding")
+		require.True(t, lines.Scan(), "the nightly run ended without announcing a finding")
 	}
 	require.NoError(t, c.Process.Signal(syscall.SIGTERM))
 	_, _ = io.Copy(os.Stderr, log)
@@ -143,7 +143,7 @@ func TestSignalDoesNotHideAFinding(t *testing.T) {
 	require.Equal(t, 1, c.ProcessState.ExitCode())
 }
 
-// stubBuild returns a PATH setting under which the script uses program as ticketsim, which saves linking on every call.
+// stubBuild returns a PATH setting that makes the script use program as ticketsim, to avoid relinking on every call.
 func stubBuild(t *testing.T, program string) string {
 	dir := t.TempDir()
 	script := fmt.Sprintf("#!/bin/sh\nwhile [ $1 != -o ]; do shift; done\nln -s '%s' \"$2\"\n", program)
@@ -182,7 +182,7 @@ func TestReportAfterFailedStart(t *testing.T) {
 	}
 }
 
-// stubTool returns the repository, and an environment in which a shell script stands in for ticketsim.
+// stubTool returns the repository path and an environment in which a shell script stands in for ticketsim.
 func stubTool(t *testing.T, script string) (repo string, env []string) {
 	repo, err := filepath.Abs("../..")
 	require.NoError(t, err)

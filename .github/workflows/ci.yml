@@ -5,7 +5,7 @@ on:
   pull_request:
 permissions:
   contents: read
-concurrency: # a newer commit of a pull request replaces an older one
+concurrency: # a new commit on a pull request cancels the previous run
   group: ci-${{ github.event.pull_request.number || github.sha }}
   cancel-in-progress: true
 jobs:

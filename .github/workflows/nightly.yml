@@ -1,9 +1,11 @@
-# Asks every night whether the client has a bug: sweeps new seeds on eight machines, runs the model checker, and merges
-# the results. The artifact "report" has report.html and the replay files: gh run download RUN -n report -D findings
+# Searches for client bugs every night: sweeps new seeds on eight machines, runs the model checker and merges the
+# results. The "report" artifact contains report.html and the replay files. To download it:
 #
-# Each shard resumes from its cached results, and first replays its earlier findings. If the cache is evicted, the sweep
-# restarts at seed 0 without them: copy the replay file of a failure to the repository to keep it. Do that too
-# before you remove shards from the matrix, because nothing restores their caches any more.
+#   gh run download RUN -n report -D findings
+#
+# Each shard resumes from its cached results and starts by replaying its earlier findings. If the cache is evicted,
+# those findings are lost and the sweep restarts at seed 0, so commit any replay file you want to keep. Do the same
+# before removing shards from the matrix, because their caches will no longer be restored.
 name: nightly
 on:
   schedule:
@@ -17,8 +19,8 @@ env: # To test your own client, set CLIENT or DRIVER; see .ci/nightly.
   DRIVER: ""
   KNOWN: ""
   REGRESSIONS: ""
-  SET_UP: "" # a command that every job runs first, such as the one that builds your driver
-  NIGHT: ${{ github.run_id }} # "Re-run failed jobs" keeps it
+  SET_UP: "" # a command every job runs first, for example to build your driver
+  NIGHT: ${{ github.run_id }} # stays the same across "Re-run failed jobs"
 jobs:
   sweep:
     runs-on: ubuntu-24.04
@@ -30,7 +32,7 @@ jobs:
     env:
       JOB_COMPLETION_INDEX: ${{ strategy.job-index }}
       JOB_COMPLETIONS: ${{ strategy.job-total }}
-      SWEEP_FOR: 1h # keep it below half of timeout-minutes: shrinking comes on top
+      SWEEP_FOR: 1h # keep below half of timeout-minutes to leave time for shrinking
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
@@ -44,7 +46,7 @@ jobs:
           path: findings
           key: results-${{ matrix.shard }}-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: results-${{ matrix.shard }}-
-      - run: exec .ci/nightly sweep # with exec, the script gets the signal when somebody cancels the run
+      - run: exec .ci/nightly sweep # exec lets the script receive the signal if the run is cancelled
       - uses: actions/cache/save@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
         if: always()
         with:

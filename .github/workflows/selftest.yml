@@ -1,4 +1,4 @@
-# Asks every week whether the tool can be trusted. A failure here says nothing about the client.
+# The weekly CI suite tests the simulator and checkers themselves. A failure here does not indicate a client bug.
 name: selftest
 on:
   schedule:
@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        steps: # every step of .ci/selftest but the report
+        steps: # every .ci/selftest step except report
           - example policy oracle fingerprints fuzz platforms debugger
           - renumbered current_go
           - mutants
@@ -31,7 +31,7 @@ jobs:
       - run: |
           "$CONDA/bin/conda" create -q -y -p "$RUNNER_TEMP/mamba" --override-channels -c conda-forge micromamba=2.9.0
           echo "$RUNNER_TEMP/mamba/bin" >>"$GITHUB_PATH"
-      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0 # the pods of the cluster run in user namespaces
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0 # the test cluster's pods need user namespaces
       - run: exec .ci/selftest ${{ matrix.steps }}
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
         if: always()
