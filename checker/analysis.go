@@ -223,7 +223,7 @@ func (a *analysis) attach(i opIndex, op *model.Op) error {
 // mayHaveReleased reports whether a release's effect is unknown. This includes a resent release that returned NotFound,
 // because its first attempt may have succeeded.
 func mayHaveReleased(op *model.Op) bool {
-	return op.Outcome == model.Indeterminate || op.Outcome == model.NotFound && op.Tries > 1
+	return op.Outcome == model.Indeterminate || op.Outcome == model.NotFound && op.Attempts > 1
 }
 
 func (a *analysis) called(i opIndex) model.Stamp   { return a.h.Ops[i].Call }

@@ -48,7 +48,7 @@ func (w *longWriter) grant(key int32) {
 	w.token++
 	acquire := model.Op{Kind: model.Acquire, Outcome: model.Granted, Key: key, Token: w.token, Lease: longLease}
 	acquire.Call.At, acquire.Return.At = w.now-16*w.delay(), w.now+w.delay()
-	release := model.Op{Kind: model.Release, Outcome: model.Released, Key: key, Token: w.token, Tries: 1}
+	release := model.Op{Kind: model.Release, Outcome: model.Released, Key: key, Token: w.token, Attempts: 1}
 	release.Call.At = acquire.Return.At + w.delay()
 	leaseEnd := w.now + longLease*1e6
 	w.free[key] = release.Call.At + w.delay()
@@ -62,7 +62,7 @@ func (w *longWriter) grant(key int32) {
 	case 6, 7: // the release is lost
 		release.Outcome, w.free[key] = model.Indeterminate, leaseEnd
 	case 8: // the release is sent again
-		release.Outcome, release.Tries = model.NotFound, 2
+		release.Outcome, release.Attempts = model.NotFound, 2
 	case 9: // the release comes too late
 		release.Outcome, w.free[key] = model.NotFound, leaseEnd
 		release.Call.At = leaseEnd

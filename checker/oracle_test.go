@@ -98,7 +98,7 @@ func (o *oracle) add(h *model.History, op *model.Op) {
 		p.effect = waits
 	case op.Outcome == model.Released:
 		p.effect = frees
-	case op.Outcome == model.NotFound && op.Tries <= 1:
+	case op.Outcome == model.NotFound && op.Attempts <= 1:
 		p.effect = finds
 	case op.Outcome == model.NotFound:
 		p.effect = freesOrFinds

@@ -55,7 +55,7 @@ func TestRandomHistories(t *testing.T) {
 				seen[acrossKeys]++
 				seen[r.h.Header]++
 				for _, op := range r.h.Ops {
-					kind := model.Op{Kind: op.Kind, Outcome: op.Outcome, Tries: op.Tries, Lane: op.Lane}
+					kind := model.Op{Kind: op.Kind, Outcome: op.Outcome, Attempts: op.Attempts, Lane: op.Lane}
 					kind.Token = min(op.Token, 1)
 					seen[kind]++
 					if op.Lane {
@@ -263,16 +263,16 @@ func (r *randomHistory) callRelease() {
 
 	op := model.Op{Kind: model.Release, Outcome: model.Released, Key: r.h.Ops[grant].Key, Token: uint64(grant)}
 	op.Client = r.h.Ops[grant].Client
-	op.Tries = 1
+	op.Attempts = 1
 	op.Lane = early || r.oneIn(4) || r.h.Ops[grant].Outcome == model.Indeterminate && r.h.Header.LaneRecorded
 	if r.oneIn(2) {
 		op.Outcome = []model.Outcome{model.NotFound, model.NotFound, model.Indeterminate, model.NotSent}[r.rng.IntN(4)]
 	}
 	if r.oneIn(4) {
-		op.Tries = 2
+		op.Attempts = 2
 	}
 	if op.Outcome == model.NotSent {
-		op.Tries = 0
+		op.Attempts = 0
 	}
 	r.call(op)
 }

@@ -116,7 +116,7 @@ func (w *shapeWriter) acquire(key, token, called, returned int) {
 }
 
 func (w *shapeWriter) release(key, token, called, returned int, o model.Outcome, tries uint8) {
-	w.add(model.Op{Kind: model.Release, Outcome: o, Tries: tries}, key, token, called, returned)
+	w.add(model.Op{Kind: model.Release, Outcome: o, Attempts: tries}, key, token, called, returned)
 }
 
 func (s *shape) history(n int) *model.History {

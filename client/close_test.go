@@ -243,7 +243,7 @@ func TestCloseWaitsForDoAfterFailedRelease(t *testing.T) {
 				require.Error(t, err)
 
 				s.SetLeader(0)
-				time.Sleep(2 * defaults.Backoff.NoLeader.Cap) // The back-off runs out.
+				time.Sleep(2 * defaults.Backoff.NoLeader.Cap) // The backoff runs out.
 				if !closeFirst {
 					closed = closeSoon(c)
 				}

@@ -19,7 +19,7 @@ import (
 // defaults holds the default options. Tests derive their bounds from it instead of repeating its values.
 var defaults, _ = demux.Options{}.WithDefaults() // The only error is that it has no address.
 
-// backoffs returns the most time that the back-offs after n consecutive failures can take.
+// backoffs returns the most time that the backoffs after n consecutive failures can take.
 func backoffs(b demux.Backoff, n int) (total time.Duration) {
 	for i := range n {
 		total += max(min(b.Base<<i, b.Cap), defaults.DialSpacing)

@@ -95,7 +95,7 @@ func TestConnectsByName(t *testing.T) {
 	limit := defaults.DialTimeout // It doubles after each dial that times out.
 	for name, tc := range map[string]struct {
 		network fakeNetwork
-		within  time.Duration // not counting the back-offs
+		within  time.Duration // not counting the backoffs
 		dials   uint64
 	}{
 		"a quick lookup":              {fakeNetwork{lookup: limit / 2, hosts: []host{healthy}}, limit / 2, 1},
@@ -172,7 +172,7 @@ func TestLateAddressIsClosed(t *testing.T) {
 	})
 }
 
-func TestObstacleIsNamedAndLoggedOnce(t *testing.T) {
+func TestDialFailureIsNamedAndLoggedOnce(t *testing.T) {
 	for obstacle, n := range map[string]fakeNetwork{
 		"the lookup of its name takes too long": {lookup: time.Hour},
 		"lookup locks.test: no such host":       {},
@@ -191,7 +191,7 @@ func TestObstacleIsNamedAndLoggedOnce(t *testing.T) {
 	}
 }
 
-func TestEachNewObstacleIsLogged(t *testing.T) {
+func TestEachNewDialFailureIsLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := clienttest.New(clienttest.Options{})
 		t.Cleanup(s.Close)
@@ -318,7 +318,7 @@ func TestSlowLeaderIsReachedDespiteNoLeader(t *testing.T) {
 }
 
 // A call can end before the first dial has timed out.
-func TestLookupUnderWayIsNamed(t *testing.T) {
+func TestLookupInProgressIsNamed(t *testing.T) {
 	byName(t, fakeNetwork{lookup: time.Hour}, func(t *testing.T, c *client.Client, _ *strings.Builder) {
 		_, _, err := c.Acquire(timeout(t, time.Second), "ledger", minute)
 		require.ErrorContains(t, err, "the DNS lookup is still in progress")

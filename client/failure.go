@@ -28,16 +28,16 @@ type failure struct {
 
 // A failureHistory records connection failures since the client last reached the leader. The zero value is ready to
 // use.
-type search struct {
+type failureHistory struct {
 	last   *failure            // the most recent failure
 	byAddr map[string]*failure // the most recent failure for each address
 	leader string              // the address to blame if the leader is unreachable, or ""; see add
-	warned map[obstacle]bool   // failures already logged at Warn
+	warned map[failureKey]bool // failures already logged at Warn
 }
 
 // A failureKey identifies a kind of failure at one address, for deduplicating warnings. Error messages make poor keys:
 // an expired-certificate message, for example, includes the current time.
-type obstacle struct {
+type failureKey struct {
 	addr                 string
 	why                  demux.Reason
 	lookingUp, connected bool   // see dialProgress
@@ -139,23 +139,23 @@ func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 	}
 
 	level := f.level
-	o := obstacle{addr: c.addr, why: why, network: kindOf(network)}
+	o := failureKey{addr: c.addr, why: why, network: kindOf(network)}
 	o.lookingUp, o.connected = c.progress.lookingUp.Load(), c.progress.connected.Load()
-	if level == slog.LevelWarn && l.search.warned[o] {
+	if level == slog.LevelWarn && l.history.warned[o] {
 		level = slog.LevelDebug
 	}
 	l.log.Log(context.Background(), level, "connection ended", "addr", c.addr, "generation", c.gen, "error", f.text)
 
-	l.search.add(&f, o, string(leader))
+	l.history.add(&f, o, string(leader))
 	if why == demux.ReasonLost && len(l.calls) == 0 {
-		l.search.last = nil // losing an idle connection does not explain a later error
+		l.history.last = nil // losing an idle connection does not explain a later error
 	}
 }
 
 // add records a failure. leader is the leader address reported by the node, if any.
-func (s *search) add(f *failure, o obstacle, leader string) {
+func (s *failureHistory) add(f *failure, o failureKey, leader string) {
 	if s.byAddr == nil {
-		s.byAddr, s.warned = map[string]*failure{}, map[obstacle]bool{}
+		s.byAddr, s.warned = map[string]*failure{}, map[failureKey]bool{}
 	}
 	s.last = f
 	s.byAddr[f.addr] = f
@@ -174,21 +174,21 @@ func (l *loop) explain() *failure {
 	if l.core.SecretRefused() {
 		return l.refusal
 	}
-	if source := l.conns[l.in.Gen]; source != nil && source.greeted && source.failure != nil {
+	if source := l.conns[l.in.Gen]; source != nil && source.handshakeDone && source.failure != nil {
 		return source.failure
 	}
 
 	// While the leader is unreachable, the client cycles through all nodes. Report the leader's failure, because
 	// redirects and errors from the other nodes are not the real problem.
-	s := &l.search
-	ofLeader := s.byAddr[s.leader]
-	if ofLeader != nil && ofLeader.reason != ErrNoLeader {
-		return ofLeader
+	s := &l.history
+	leaderFailure := s.byAddr[s.leader]
+	if leaderFailure != nil && leaderFailure.reason != ErrNoLeader {
+		return leaderFailure
 	}
 
 	// Blame the current connection only if there is no earlier failure, or if this is the first attempt to reach the
 	// leader after a redirect. Otherwise the previous failure is more informative.
-	if c := l.current; c != nil && c.failure == nil && (s.last == nil || c.addr == s.leader && ofLeader == nil) {
+	if c := l.current; c != nil && c.failure == nil && (s.last == nil || c.addr == s.leader && leaderFailure == nil) {
 		return &failure{addr: c.addr, text: c.addr + c.waitingFor()}
 	}
 	return s.last
@@ -205,8 +205,8 @@ func (l *loop) unreleased(n int) error {
 		details = ": a function passed to Do did not return within Options.CloseGrace"
 	case f != nil && f.reason != ErrClosed:
 		details = ": " + f.text
-	case l.search.last != nil:
-		details = ": " + l.search.last.text
+	case l.history.last != nil:
+		details = ": " + l.history.last.text
 	}
 	return fmt.Errorf("client: close: %w (%d in total)%s", ErrUnreleased, n, details)
 }
@@ -220,9 +220,9 @@ func (c *conn) waitingFor() string {
 		return " has not accepted the connection"
 	case !c.opened && c.loop.tls != nil:
 		return " has not completed the TLS handshake"
-	case !c.received && c.loop.tls == nil && !c.loop.greeted: // a TLS server waits for the client to speak first
+	case !c.received && c.loop.tls == nil && !c.loop.hadHandshake: // a TLS server waits for the client to speak first
 		return " has not sent a challenge; does it need TLS?"
-	case !c.greeted:
+	case !c.handshakeDone:
 		return " has not completed the handshake"
 	case c.writing:
 		return " has not read a request"

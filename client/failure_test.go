@@ -30,7 +30,7 @@ func TestDeadlineDecidesTimeout(t *testing.T) {
 	for deadline, timedOut := range map[time.Duration]bool{time.Second: true, time.Second + 1: false} {
 		synctest.Test(t, func(t *testing.T) {
 			l := idleLoop(t, Options{})
-			l.search.last = &failures[demux.ReasonLost]
+			l.history.last = &failures[demux.ReasonLost]
 			pending := newCall()
 			pending.in.Deadline = demux.Time(deadline)
 			l.calls[1] = pending
@@ -43,7 +43,7 @@ func TestDeadlineDecidesTimeout(t *testing.T) {
 	}
 }
 
-func TestLostReleaseIsNoTimeout(t *testing.T) {
+func TestLostReleaseIsNotATimeout(t *testing.T) {
 	r := result{Effect: demux.Effect{Outcome: demux.Indeterminate}, failure: &failures[demux.ReasonLost]}
 	require.NotErrorIs(t, new(Client).newError(context.Background(), "release", "k", &r), context.DeadlineExceeded)
 }

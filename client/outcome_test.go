@@ -120,7 +120,7 @@ func (c afterReply) Done() <-chan struct{} {
 }
 
 // Whatever the cause of its context says about another call, an error matches its own outcome and no other.
-func TestCauseOfContextIsNoOutcome(t *testing.T) {
+func TestContextCauseIsNotAnOutcome(t *testing.T) {
 	for _, tc := range interruptedCalls {
 		t.Run(tc.name, func(t *testing.T) {
 			for _, cause := range foreignErrors() {
@@ -134,7 +134,7 @@ func TestCauseOfContextIsNoOutcome(t *testing.T) {
 	}
 }
 
-func TestCauseOfDeadlineIsNoOutcome(t *testing.T) {
+func TestDeadlineCauseIsNotAnOutcome(t *testing.T) {
 	for _, cause := range foreignErrors() {
 		inBubble(t, nil, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 			ctx, cancel := context.WithTimeoutCause(background, 0, cause)
@@ -177,7 +177,7 @@ func TestCauseKeepsWhatIsTheCallers(t *testing.T) {
 	})
 }
 
-func TestErrorOfDialerIsNoOutcome(t *testing.T) {
+func TestDialerErrorIsNotAnOutcome(t *testing.T) {
 	for _, refusal := range foreignErrors() {
 		refuse := func(o *client.Options) {
 			o.Dial = func(context.Context, string) (net.Conn, error) { return nil, refusal }
@@ -189,7 +189,7 @@ func TestErrorOfDialerIsNoOutcome(t *testing.T) {
 }
 
 // A Close that is cut short has no outcome, and does not know yet whether it will release everything.
-func TestCauseIsNoResultOfClose(t *testing.T) {
+func TestContextCauseIsNotACloseResult(t *testing.T) {
 	for _, cause := range foreignErrors() {
 		inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 			acquire(t, c, "ledger")

@@ -164,7 +164,7 @@ func TestCloseLeavesSilentNode(t *testing.T) {
 }
 
 // Rule shut-down.
-func TestCloseReportsUndoneRelease(t *testing.T) {
+func TestCloseReportsUnreleasedGrant(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
 		g := acquire(t, c, "key")
 		s.SetLeader(-1)

@@ -360,7 +360,7 @@ func TestBadNodes(t *testing.T) {
 					require.NotContains(t, err.Error(), digest)
 					require.LessOrEqual(t, time.Since(began), 3021*time.Millisecond, "ConnectTimeout + 1s + Grace")
 					if c.Stats().Dials > long.N[uint64](10, 30) {
-						break // The back-off has reached its cap, so further dials only repeat.
+						break // The backoff has reached its cap, so further dials only repeat.
 					}
 				}
 				require.Greater(t, c.Stats().Dials, uint64(5))

@@ -63,7 +63,7 @@ var obstacles = map[string]func(*clienttest.Server){
 
 // timeToGiveUp returns for how long a client with the default options tries to get a lock that stays held.
 func timeToGiveUp(t *testing.T, way, obstacle string, wait, deadline time.Duration) (took time.Duration) {
-	// The jitter of the back-off would differ from call to call. The heartbeats of 18 hours would make the test slow.
+	// The jitter of the backoff would differ from call to call. The heartbeats of 18 hours would make the test slow.
 	hooks := clienttest.Hooks{Tune: func(o *demux.Options) { o.Jitter, o.Heartbeat = 0, time.Hour }}
 	synctest.Test(t, func(t *testing.T) {
 		s := clienttest.New(clienttest.Options{})
@@ -117,7 +117,7 @@ func requireWaitUsed(t *testing.T, took, wait, deadline time.Duration, name stri
 }
 
 // The tries of a Retry share the wait, and what is left of it is not cut short either.
-func TestLongWaitOutlastsBusyTries(t *testing.T) {
+func TestLongWaitOutlastsBusyAttempts(t *testing.T) {
 	for _, deadline := range []time.Duration{defaults.Grace + 3500*time.Millisecond, time.Minute} {
 		for _, wait := range spans[1:] {
 			withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {

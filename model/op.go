@@ -4,18 +4,18 @@ package model
 
 // An Op is one operation as its caller saw it. Release calls that shared one request count as one Op.
 type Op struct {
-	Kind    Kind
-	Outcome Outcome
-	Tries   uint8  // releases only: how many times the request was at least partly written
-	Lane    bool   // releases only: initiated by the client, usually to free a grant that arrived too late
-	Client  int32  // the calling client or process
-	Key     int32  // index into History.Keys
-	Line    int32  // line number in the history file, or 0 if there is no file
-	Call    Stamp  // when the operation was invoked
-	Return  Stamp  // when the outcome, or a late grant, arrived
-	Token   uint64 // fencing token that was granted, or is being released; 0 if unknown
-	Lease   uint32 // acquires only: lease in milliseconds, at least as long as requested; 0 without a token
-	Wait    uint32 // acquires only: requested wait in milliseconds
+	Kind     Kind
+	Outcome  Outcome
+	Attempts uint8  // releases only: how many times the request was at least partly written
+	Lane     bool   // releases only: initiated by the client, usually to free a grant that arrived too late
+	Client   int32  // the calling client or process
+	Key      int32  // index into History.Keys
+	Line     int32  // line number in the history file, or 0 if there is no file
+	Call     Stamp  // when the operation was invoked
+	Return   Stamp  // when the outcome, or a late grant, arrived
+	Token    uint64 // fencing token that was granted, or is being released; 0 if unknown
+	Lease    uint32 // acquires only: lease in milliseconds, at least as long as requested; 0 without a token
+	Wait     uint32 // acquires only: requested wait in milliseconds
 }
 
 // Kind is the type of an operation.

@@ -59,7 +59,7 @@ func (h *History) Outcomes() iter.Seq2[*Op, Outcome] {
 				outcome = Indeterminate
 			case op.Lane && !grants[grantOf(op)].allowsLaneRelease(op.Call):
 				outcome = NotSent
-			case outcome == NotFound && op.Tries > 1:
+			case outcome == NotFound && op.Attempts > 1:
 				impliedRelease = op.Call
 			case outcome == Indeterminate && op.Kind == Acquire && op.Token != 0:
 				outcome = Granted

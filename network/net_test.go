@@ -243,7 +243,7 @@ func TestZeroWindow(t *testing.T) {
 	f.want("dialer: wrote 0 failed", "dialer: closed", "acceptor: closed", "silence")
 }
 
-func TestWriteWaitsForRoom(t *testing.T) {
+func TestWriteWaitsForBufferSpace(t *testing.T) {
 	f := opened(t, Options{Buffer: 2}, script{"net.stall": {1}})
 	f.write(Dialer, "asked")
 	f.wantLate("acceptor: received as")

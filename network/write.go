@@ -50,7 +50,7 @@ func (n *Net) Write(q *clock.Queue, src choice.Source, c Conn, s Side, data []by
 func (n *Net) Reserve(src choice.Source, c Conn, size int) int {
 	n.current = c
 	w := &n.conns[c].write
-	accepted := min(n.drawWriteSize(src, w, size), n.room(c)-w.promised)
+	accepted := min(n.drawWriteSize(src, w, size), n.freeSpace(c)-w.promised)
 	w.reserved = true
 	w.promised += accepted
 	w.short = accepted < size
@@ -85,7 +85,7 @@ func (n *Net) writeDialer(q *clock.Queue, src choice.Source, c Conn, data []byte
 
 	size := n.drawWriteSize(src, w, len(data))
 	if w.halted {
-		size = min(size, n.room(c))
+		size = min(size, n.freeSpace(c))
 		w.n = size
 		w.held = append(w.held[:0], data[size:]...)
 		n.accept(q, src, c, Dialer, data[:size])
@@ -133,7 +133,7 @@ func (n *Net) cutAt(variant, total int) int {
 }
 
 // freeSpace returns the number of unused bytes in the dialer's send buffer.
-func (n *Net) room(c Conn) int {
+func (n *Net) freeSpace(c Conn) int {
 	k := &n.conns[c]
 	if k.losesAll(Dialer) {
 		return n.buffer()
@@ -149,13 +149,13 @@ func (n *Net) acceptHeld(q *clock.Queue, src choice.Source, c Conn) {
 		return
 	}
 
-	for room := n.room(c); room > 0 && len(w.held) > 0; room = n.room(c) {
-		size := min(room, len(w.held))
+	for space := n.freeSpace(c); space > 0 && len(w.held) > 0; space = n.freeSpace(c) {
+		size := min(space, len(w.held))
 		n.accept(q, src, c, Dialer, w.held[:size])
 		w.n += size
 		w.held = w.held[:copy(w.held, w.held[size:])]
 	}
-	if len(w.held) > 0 || w.reserved && n.room(c) == 0 {
+	if len(w.held) > 0 || w.reserved && n.freeSpace(c) == 0 {
 		return
 	}
 

@@ -131,7 +131,7 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 func TestOmittedDetailsAreFound(t *testing.T) {
 	for want, omit := range map[string]func(*demux.Effect){
 		"without its lease":           func(e *demux.Effect) { e.Lease = 0 },
-		"without the number of tries": func(e *demux.Effect) { e.Tries = 0 },
+		"without the number of tries": func(e *demux.Effect) { e.Attempts = 0 },
 	} {
 		r := NewRunner(core.New(demuxtest.New(func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 			effects := core.Step(now, in)

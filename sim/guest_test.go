@@ -40,7 +40,7 @@ func (c *coreAsGuest) Start(now trace.Time, s *adapter.Setup) error {
 func (c *coreAsGuest) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
 	if in.Kind == adapter.Ended { // the connection is gone, so that no fault has consequences
 		for f := fault.EmptyRead; f <= fault.TLSFailure; f++ {
-			c.setup.Strikes(f, in.Conn)
+			c.setup.MaybeInject(f, in.Conn)
 		}
 	}
 	if c.setup.Preempter.Distance().Points > 0 { // It has no goroutine that would really sleep.
@@ -55,7 +55,7 @@ func (c *coreAsGuest) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect,
 }
 
 // When a client takes stock, it has had no call and no burst of faults for half a minute.
-func TestRests(t *testing.T) {
+func TestIdlePeriods(t *testing.T) {
 	r := sim.NewRunner(guestAdapter())
 	rests := 0
 	seedtest.Find(t, 200, "brings the total above 20 rests", func(seed uint64) bool {
@@ -64,7 +64,7 @@ func TestRests(t *testing.T) {
 		spec := sim.Spec{Scenario: "calm", Ops: 200, Faults: "caller.rest=1,net.reset=0.1,others=0"}
 		res, err := r.Run(seed, sim.Config{Spec: spec, Event: func(e *trace.Event) {
 			switch {
-			case e.Fault == fault.Rest:
+			case e.Fault == fault.IdlePeriod:
 				rests++
 				require.False(t, inBurst)
 				require.GreaterOrEqual(t, e.At-busyAt, 30*trace.Second)

@@ -24,7 +24,7 @@ func TestHistoryAloneDetectsFalseClaims(t *testing.T) {
 		newCore := demuxtest.New(func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 			effects := core.Step(now, in)
 			for i := range effects {
-				if e := &effects[i]; e.Outcome == from && e.Tries == 0 { // only releases have tries
+				if e := &effects[i]; e.Outcome == from && e.Attempts == 0 { // only releases have tries
 					e.Outcome = to
 				}
 			}

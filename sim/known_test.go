@@ -53,7 +53,7 @@ func TestKnownLiveness(t *testing.T) {
 	require.Equal(t, []string{property.Quiescence}, res.Violations)
 }
 
-func TestKnownEntryIsNoPrefixOfOtherIDs(t *testing.T) {
+func TestKnownEntryDoesNotMatchLongerIDs(t *testing.T) {
 	s := Spec{Scenario: "calm", Known: property.Quiescence}
 	res, err := fragileRunner("quiescence", new(true)).Run(1, Config{Spec: s})
 	require.NoError(t, err)
@@ -72,7 +72,7 @@ func TestKnownHistoryViolationHidesNoOther(t *testing.T) {
 		effects := m.Step(now, in)
 		for i := range effects {
 			switch e := &effects[i]; {
-			case e.Outcome == demux.Indeterminate && e.Tries == 0: // Only releases have tries.
+			case e.Outcome == demux.Indeterminate && e.Attempts == 0: // Only releases have tries.
 				e.Outcome = demux.TimedOut
 			case e.Outcome == demux.NotFound:
 				e.Outcome = demux.Released

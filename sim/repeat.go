@@ -28,8 +28,8 @@ type variation struct {
 	suspect string // likely cause of a difference; completes "look for ..."
 	prepare func(r *Runner, c *Config, first *Result, i int) error
 
-	exact   bool // nothing is varied, so any difference means the seed is not reproducible
-	foreign bool // involves other simulations or copies, so it cannot explain a failure in the first run
+	exact         bool // nothing is varied, so any difference means the seed is not reproducible
+	usesOtherRuns bool // involves other simulations or copies, so it cannot explain a failure in the first run
 }
 
 // variations returns the variations to try for a client. Order matters: each variation that passes rules out one cause
@@ -62,11 +62,11 @@ func variations(s Spec) []variation {
 			},
 		},
 		{
-			runs:    18,
-			how:     "follows other simulations",
-			suspect: "state that outlasts a simulation: an incomplete Reset, or a package variable",
-			prepare: runPredecessor,
-			foreign: true,
+			runs:          18,
+			how:           "follows other simulations",
+			suspect:       "state that outlasts a simulation: an incomplete Reset, or a package variable",
+			prepare:       runPredecessor,
+			usesOtherRuns: true,
 		},
 		{
 			runs:    3,
@@ -76,7 +76,7 @@ func variations(s Spec) []variation {
 				c.CloneEvery = max(1, min(first.CloneInterval(), comparedSteps/copiesPerRun)>>i)
 				return nil
 			},
-			foreign: true,
+			usesOtherRuns: true,
 		},
 	}
 }
@@ -120,7 +120,7 @@ func (r *Runner) runRepeatedly(seed uint64, c Config) (Result, error) {
 	other.OnStep = r.OnStep
 	defer other.Close()
 	for _, v := range variations(b.result.Spec) {
-		if v.foreign && b.result.Verdict == Violation {
+		if v.usesOtherRuns && b.result.Verdict == Violation {
 			continue
 		}
 		runs := min(v.runs, int(variationSteps/(b.result.Steps+1))) / max(1, r.adapter.Cost)

@@ -208,7 +208,7 @@ func (r *Runner) conclude(res *Result, failures []*trace.Failure) {
 		Seed: res.Seed, Invariants: res.Checks.Invariants(), History: r.history.History(), Probes: &r.probes,
 		Effects: r.effects.Effects, Caught: slices.ContainsFunc(failures, isAssumption),
 	}
-	run.SelfTest = r.cluster.ServerFault() != fault.None && (run.Caught || r.mustCatchServer())
+	run.FaultyServer = r.cluster.ServerFault() != fault.None && (run.Caught || r.mustCatchServer())
 
 	failures = slices.Concat(failures, r.checkSelfTest(&run, res.Scenario), r.checkEnding())
 	if res.Checks.Has(spec.CheckLinearizability) {
@@ -236,7 +236,7 @@ func (r *Runner) checkSelfTest(run *summary.Run, scenarioName string) []*trace.F
 	isDeclared := func(f *trace.Failure) bool { return scenario.Declares(scenarioName, f.Property) }
 	var note string
 	switch f := r.cluster.ServerFault(); {
-	case run.SelfTest && !run.Caught:
+	case run.FaultyServer && !run.Caught:
 		note = fmt.Sprintf("the server broke %s with the fault %v, and no invariant reported it", f.Row().Breaks, f)
 	case f == fault.None && slices.ContainsFunc(r.cluster.Failures(), isDeclared):
 		note = "an invariant reported a broken assumption, but no server fault was injected"

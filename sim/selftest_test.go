@@ -56,7 +56,7 @@ func TestSelfTestSurvivesOtherFaults(t *testing.T) {
 	}
 }
 
-func TestClientAnswersOnlyUntilTheServersFault(t *testing.T) {
+func TestClientIsBlamedOnlyBeforeServerFault(t *testing.T) {
 	denyRelease := func(effects []demux.Effect) {
 		for i := range effects {
 			if e := &effects[i]; e.Outcome == demux.Released {

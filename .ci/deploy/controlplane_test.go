@@ -21,7 +21,7 @@ import (
 )
 
 // waitTimeout limits each wait. It is generous enough for an overloaded machine.
-const patience = 5 * time.Minute
+const waitTimeout = 5 * time.Minute
 
 // A controlPlane runs etcd, kube-apiserver and kube-controller-manager on loopback until the test ends.
 type controlPlane struct {
@@ -43,7 +43,7 @@ func startControlPlane(t *testing.T) *controlPlane {
 	ports := freePorts(t, 3)
 	etcd, peer := "http://127.0.0.1:"+ports[0], "http://127.0.0.1:"+ports[1]
 	c := &controlPlane{t: t, dir: t.TempDir(), url: "https://127.0.0.1:" + ports[2], token: rand.Text()}
-	c.client.Timeout = patience
+	c.client.Timeout = waitTimeout
 	// Skip verification, because the API server's self-signed certificate does not exist yet.
 	c.client.Transport = &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 
@@ -134,7 +134,7 @@ func await(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	t.Log("waiting for", what)
 	for began := time.Now(); !done(); time.Sleep(100 * time.Millisecond) {
-		require.Less(t, time.Since(began), patience, "waiting for %s", what)
+		require.Less(t, time.Since(began), waitTimeout, "waiting for %s", what)
 	}
 }
 

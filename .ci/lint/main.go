@@ -77,7 +77,7 @@ func lint(root string) ([]string, error) {
 		}
 		checkImports(r, p)
 		checkDocs(r, p)
-		if judges.match(local(p)) && !clients.match(local(p)) {
+		if checkers.match(local(p)) && !clients.match(local(p)) {
 			checkCodec(r, p)
 		}
 		if deterministic.match(local(p)) && !nondeterministic.match(local(p)) || shrinker.match(local(p)) {

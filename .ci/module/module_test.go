@@ -37,7 +37,7 @@ func write(t *testing.T, name, text string) {
 	require.NoError(t, os.WriteFile(name, []byte(text), 0o666))
 }
 
-func TestRootIsNoPackage(t *testing.T) {
+func TestRootIsNotAPackage(t *testing.T) {
 	names, err := filepath.Glob("../../*.go")
 	require.NoError(t, err)
 	require.Empty(t, names)

@@ -93,7 +93,7 @@ func TestShards(t *testing.T) {
 	require.Contains(t, report(3, "3"), "shard-0: no results for shard 1/2")
 }
 
-func TestEachNightIsAboutItsOwnClient(t *testing.T) {
+func TestReportCoversOnlyCurrentClient(t *testing.T) {
 	repo := buggyCopy(t)
 	requireStatus(t, 1, nightly(repo, "2s", "sweep", "report"))
 
@@ -105,7 +105,7 @@ func TestEachNightIsAboutItsOwnClient(t *testing.T) {
 	require.Contains(t, printed, "(not swept in this nightly run): ./sim/example.")
 }
 
-func TestRedNightAndThenOneThatDoesNotCompile(t *testing.T) {
+func TestBuildFailureRemovesPreviousReport(t *testing.T) {
 	repo := buggyCopy(t)
 	c := nightly(repo, "2s", "sweep", "report")
 	printed, _ := c.Output()

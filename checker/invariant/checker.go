@@ -107,7 +107,7 @@ func (c *Checker) Observe(e *trace.Event) {
 	}
 
 	switch {
-	case ofClient || strikesClient(e):
+	case ofClient || affectsClient(e):
 		c.observeClient(&c.clients[e.Client], e)
 	case e.Kind == trace.RunEnded:
 		for i := range c.count {
@@ -122,7 +122,7 @@ func (c *Checker) Observe(e *trace.Event) {
 
 // affectsClient reports whether e happens inside a client without being one of its inputs or actions, such as a crash
 // or clock jump. These events carry the client's clock reading.
-func strikesClient(e *trace.Event) bool {
+func affectsClient(e *trace.Event) bool {
 	switch e.Kind {
 	case trace.ClientCrashed, trace.ClientStopped, trace.ClockJumped:
 		return e.Client != trace.None

@@ -179,7 +179,7 @@ func TestChecksOnlyReadTheFacts(t *testing.T) {
 			e := &all[i]
 			checked.Observe(e)
 			switch v := &bare.clients[0].view; {
-			case e.Kind.OfClient() || strikesClient(e):
+			case e.Kind.OfClient() || affectsClient(e):
 				v.Begin(e)
 				v.Record(e)
 			case e.Kind == trace.RunEnded:

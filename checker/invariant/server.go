@@ -91,7 +91,7 @@ func (s *serverMonitor) fail(e *trace.Event, assumption string, related trace.Ki
 func (s *serverMonitor) Leader() int16 { return s.leader }
 
 // Holds implements [facts.Server].
-func (s *serverMonitor) Holds(release facts.Name) bool {
+func (s *serverMonitor) Holds(release facts.MatchKey) bool {
 	return release.Key >= 0 && s.locks[release.Key].held && s.locks[release.Key].token == release.ID
 }
 
@@ -297,7 +297,7 @@ func (s *serverMonitor) maxDuration(ms uint32) trace.Time {
 
 // acquireOf returns the record for owner, creating it if needed.
 func (s *serverMonitor) acquireOf(owner trace.Owner) *acquire {
-	return s.acquires[owner.Client].Add(facts.Name{ID: owner.N})
+	return s.acquires[owner.Client].Add(facts.MatchKey{ID: owner.N})
 }
 
 // shortenWaits allows every acquire to time out earlier by the given duration.
@@ -334,7 +334,7 @@ func (s *serverMonitor) encode(now trace.Time, e *facts.Encoder) {
 		e.Uints(uint64(len(acquires)))
 		for _, entry := range acquires {
 			a := &entry.Value
-			e.Name(entry.Name)
+			e.MatchKey(entry.MatchKey)
 			e.Flags(a.denied, a.granted)
 			e.Uints(uint64(a.pending), until(a.timeout))
 			if a.pending > 0 {

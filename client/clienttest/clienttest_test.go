@@ -180,8 +180,8 @@ func TestRegrant(t *testing.T) {
 	})
 }
 
-func TestLeasesRunOn(t *testing.T) {
-	inBubble(t, clienttest.Options{Nodes: 2, LeasesRunOn: true}, func(t *testing.T, s *clienttest.Server) {
+func TestPreserveLeases(t *testing.T) {
+	inBubble(t, clienttest.Options{Nodes: 2, PreserveLeases: true}, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)
 		l.send("acquire k, owner 1, lease 3")
 		l.receive("granted k, token 1, owner 1")

@@ -26,7 +26,7 @@ func AcquireOutcome(err error) model.Outcome {
 // ReleaseOutcome converts the results of Grant.Release to the outcome to record in a history. The client does not
 // report how many times it sent the release, so attempts is an estimate: 0 (never), 1 (once) or 2 (possibly more than
 // once). This is precise enough for the checker.
-func ReleaseOutcome(ending client.Ending, err error) (outcome model.Outcome, tries uint8) {
+func ReleaseOutcome(ending client.Ending, err error) (outcome model.Outcome, attempts uint8) {
 	switch {
 	case ending == client.Released:
 		return model.Released, 1

@@ -22,7 +22,7 @@ type Options struct {
 
 	// PreserveLeases makes a new leader honor each lease's remaining time. By default a new leader restarts every lease
 	// in full, so frequent leader changes can keep a lease from ever expiring.
-	LeasesRunOn bool
+	PreserveLeases bool
 
 	// Wire04 makes the server speak wire 0.4, without key sets, for clients other than package client. Nodes and
 	// Secret must then pass wire04.CheckCluster.
@@ -134,7 +134,7 @@ func New(o Options) *Server {
 		Regrant:       true,
 		QueueDies:     true,
 		QueueLost:     true,
-		LeaseRestarts: !o.LeasesRunOn,
+		LeaseRestarts: !o.PreserveLeases,
 	})
 	s.timer = time.AfterFunc(time.Hour, func() {
 		s.lock()

@@ -22,7 +22,7 @@ type conn struct {
 
 	worksUntil   Time // overdue replies are tolerated until this time because another reply arrived
 	heartbeatDue Time // when to send a leader check if the node stays silent; see Machine.heartbeatAt
-	leaveAt      Time // when shutdown gives up on this node if it stays silent; see Machine.mayFailOver
+	failoverAt   Time // when shutdown gives up on this node if it stays silent; see Machine.mayFailOver
 
 	writing bool       // one write is outstanding
 	length  int        // size of the write in bytes
@@ -107,7 +107,7 @@ func (m *Machine) dial() {
 	c.state = dialing
 	c.addr, c.hinted = m.takeAddr()
 	c.checkBy = after(m.now, m.dialLimit())
-	m.postponeLeaving(c)
+	m.postponeFailover(c)
 
 	if m.draining {
 		m.count(probeShutDownDial)
@@ -153,7 +153,7 @@ func (m *Machine) opened(c *conn) {
 		return
 	}
 	c.state = open
-	m.postponeLeaving(c)
+	m.postponeFailover(c)
 }
 
 // closeCurrent tells the I/O loop to close the current connection and immediately treats it as ended. It emits
@@ -269,8 +269,8 @@ func (m *Machine) connectionTimer(c *conn) (Time, Reason) {
 	if c.handshakeDone {
 		reason = ReasonDeadline
 	}
-	if m.mayLeave() {
-		at = min(at, c.leaveAt)
+	if m.mayFailOver() {
+		at = min(at, c.failoverAt)
 	}
 	if c.writing && c.writeBy < at {
 		at, reason = c.writeBy, ReasonStall

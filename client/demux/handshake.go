@@ -27,7 +27,7 @@ func (m *Machine) handleChallenge(c *conn, nonce []byte) {
 	digest := wire.Digest(m.opts.Secret, nonce)
 	c.buf = wire.Append(c.buf[:0], &wire.Message{Op: wire.OpDigest, Text: digest[:]})
 	c.phase = challenged
-	m.postponeLeaving(c)
+	m.postponeFailover(c)
 }
 
 // appendCheck adds a leader check to the write buffer and marks c as waiting for the reply.
@@ -39,7 +39,7 @@ func (c *conn) appendCheck() {
 // handleCheckReply marks c ready after a successful leader check. The reply shows that the node accepts the secret, so
 // earlier authentication failures are cleared. The backoffs and dial timeout are not reset, because a broken node can
 // pass every leader check and still fail every request (rule proven).
-func (m *Machine) handleCheckAnswer(c *conn) {
+func (m *Machine) handleCheckReply(c *conn) {
 	if c.handshakeDone {
 		m.count(probeHeartbeatAnswered)
 	}
@@ -54,7 +54,7 @@ func (m *Machine) handleCheckAnswer(c *conn) {
 	c.superseded = false
 	m.refusals = 0
 	m.postponeHeartbeat(c)
-	m.postponeLeaving(c)
+	m.postponeFailover(c)
 }
 
 // prove records that c delivered a reply to a request, the only real evidence that its node is serving clients (rule
@@ -69,7 +69,7 @@ func (m *Machine) prove(c *conn) {
 	m.failures = [numClasses]uint8{}
 	m.dialDoublings, m.hintDoublings = 0, 0
 	m.postponeHeartbeat(c)
-	m.postponeLeaving(c)
+	m.postponeFailover(c)
 
 	// A reply that arrives after another became overdue suggests that the node is slow rather than dead, so allow it
 	// more time.

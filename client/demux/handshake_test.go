@@ -62,7 +62,7 @@ func (h *harness) findLeader(leader int, silent uint, refusal string) {
 }
 
 // Only the answer to the check makes a connection ready (rules handshake, proven).
-func TestLeaderCheckAnswers(t *testing.T) {
+func TestLeaderCheckReplies(t *testing.T) {
 	const write = "write 1 release k, token 5"
 	for frames, want := range map[string][]string{
 		"not-found leader check":                         {write},

@@ -103,8 +103,8 @@ func describe(e *Effect) string {
 	case e.Resent:
 		s += " resent"
 	}
-	if e.Tries > 0 {
-		s += fmt.Sprintf(" tries %d", e.Tries)
+	if e.Attempts > 0 {
+		s += fmt.Sprintf(" tries %d", e.Attempts)
 	}
 	return s
 }

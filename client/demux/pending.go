@@ -62,7 +62,7 @@ type request struct {
 	lease     uint16 // requested lease in seconds (acquires only)
 	side      side
 	stage     stage
-	tries     uint8 // number of connections the request was sent on; at most 1 for an acquire
+	attempts  uint8 // number of connections the request was sent on; at most 1 for an acquire
 	overdue   bool  // the current attempt's reply is overdue (rule overdue)
 	promised  bool  // the caller will release the grant (acquires only); see Input.Promised
 

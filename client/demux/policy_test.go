@@ -95,7 +95,7 @@ func TestHeldGrantIsFoundInAnyCell(t *testing.T) {
 }
 
 // Holders that release their locks must not use up the room for other releases.
-func TestHeldReleasesLeaveRoom(t *testing.T) {
+func TestHeldReleasesLeaveCapacity(t *testing.T) {
 	h := newHarness(t, Options{MaxReleases: 1})
 	h.connect()
 	h.grant(1, "a", 10)
@@ -141,7 +141,7 @@ func TestKeptWaiterEndsWithItsReply(t *testing.T) {
 }
 
 // Every acquire in flight at Close can become an orphan (rule lane).
-func TestLaneHasRoomForEveryAcquire(t *testing.T) {
+func TestLaneHasCapacityForEveryAcquire(t *testing.T) {
 	const n = 6000
 	h := newHarness(t, Options{MaxAcquires: n, MaxWrite: 1 << 20})
 	for op := range OpID(n) {

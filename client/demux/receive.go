@@ -152,7 +152,7 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 // because an earlier attempt may have released the grant (rule resent-n).
 func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 	if c.phase == checking && reply.IsLeaderCheck() {
-		m.handleCheckAnswer(c)
+		m.handleCheckReply(c)
 		return
 	}
 
@@ -173,14 +173,14 @@ func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 	m.promised.remove(r.key, r.id)
 	if r.stage == writing {
 		// Attempts are normally counted when the write returns, but the reply arrived first (rule sent-per-frame).
-		r.tries++
+		r.attempts++
 	}
 
 	if reply.Op == wire.OpReleased {
 		m.settle(slot, result{outcome: Released})
 		return
 	}
-	if r.tries > 1 {
+	if r.attempts > 1 {
 		m.count(probeResentNMarked)
 	}
 	m.settle(slot, result{outcome: NotFound})

@@ -1,7 +1,7 @@
 package demux
 
 // maxAttempts is the maximum number of times a release is sent, each on a new connection (rule release-again).
-const maxTries = 3
+const maxAttempts = 3
 
 // release handles InputRelease by queuing the release or rejecting it immediately. Either way, the grant no longer
 // counts as held. If the same grant is already being released, the call joins that release and shares its outcome (rule
@@ -27,14 +27,14 @@ func (m *Machine) release(in *Input) {
 	case m.pending.calls.len()-m.pending.heldCalls >= m.opts.MaxReleases:
 		m.count(probeOwnCapacityReleases)
 		m.reject(in.Op, CauseFull)
-		m.noteReleaseUndone(in.Key, in.Token)
+		m.noteReleaseFailed(in.Key, in.Token)
 		return
 	}
 
-	if c := m.current(); c != nil && m.draining && !m.mayLeave() {
+	if c := m.current(); c != nil && m.draining && !m.mayFailOver() {
 		// Restart the failover timer. The node had no release to answer until now, so its silence was expected.
 		m.count(probeShutDownLateRelease)
-		m.postponeLeaving(c)
+		m.postponeFailover(c)
 	}
 
 	slot := m.pending.findRelease(in.Key, in.Token)
@@ -52,7 +52,7 @@ func (m *Machine) release(in *Input) {
 // retryRelease requeues a release whose connection closed, or settles it as Indeterminate if it has no attempts left.
 // It reports whether the release was requeued.
 func (m *Machine) retryRelease(slot int32) bool {
-	if m.pending.reqs.at(slot).tries >= maxTries {
+	if m.pending.reqs.at(slot).attempts >= maxAttempts {
 		m.count(probeReleaseAgainSpent)
 		m.settle(slot, result{outcome: Indeterminate})
 		return false
@@ -82,7 +82,7 @@ func (m *Machine) cancelCall(callSlot int32) {
 		m.count(probeOneReleaseCancelAlone)
 		m.settleCall(callSlot, m.resultWithoutReply(slot, CauseCancelled))
 	default:
-		if r.stage == queued && r.tries > 0 {
+		if r.stage == queued && r.attempts > 0 {
 			m.count(probeCancelBetweenTries)
 		}
 		m.cancelRequest(slot)

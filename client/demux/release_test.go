@@ -114,5 +114,5 @@ func TestGivenUpGrantsAreBounded(t *testing.T) {
 
 	h.recv(1, "released k, token 5")
 	effects := h.m.Step(h.now, &Input{Kind: InputClosed, Gen: 1})
-	require.Equal(t, []Effect{{Kind: EffectComplete, Op: 2, Outcome: Closed, Undone: refused}}, effects)
+	require.Equal(t, []Effect{{Kind: EffectComplete, Op: 2, Outcome: Closed, Unreleased: refused}}, effects)
 }

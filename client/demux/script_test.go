@@ -182,11 +182,11 @@ func (s *script) format(e demux.Effect) string {
 	if e.Token != 0 || e.Lease != 0 {
 		line += fmt.Sprintf(" token=%d lease=%d", e.Token, e.Lease)
 	}
-	if e.Tries != 0 {
-		line += fmt.Sprintf(" tries=%d", e.Tries)
+	if e.Attempts != 0 {
+		line += fmt.Sprintf(" tries=%d", e.Attempts)
 	}
-	if e.Undone != 0 {
-		line += fmt.Sprintf(" undone=%d", e.Undone)
+	if e.Unreleased != 0 {
+		line += fmt.Sprintf(" undone=%d", e.Unreleased)
 	}
 	if e.Resent {
 		line += " resent"

@@ -18,7 +18,7 @@ func text(e *Effect, newest Generation) string {
 		gen = fmt.Sprint(int64(e.Gen) - int64(newest))
 	}
 	return fmt.Sprintf("%d gen %s op %d addr %d %v %v %v resent %v tries %d token %d lease %d %q",
-		e.Kind, gen, e.Op, e.Addr, e.Outcome, e.Cause, e.Reason, e.Resent, e.Tries, e.Token, e.Lease, e.Data)
+		e.Kind, gen, e.Op, e.Addr, e.Outcome, e.Cause, e.Reason, e.Resent, e.Attempts, e.Token, e.Lease, e.Data)
 }
 
 func texts(effects []Effect, newest Generation) (out []string) {

@@ -151,7 +151,7 @@ func (m *Machine) wrote(c *conn, n int, failed bool) {
 // reports whether the request was requeued.
 func (m *Machine) frameSent(c *conn, slot int32) bool {
 	r := m.pending.reqs.at(slot)
-	r.tries++
+	r.attempts++
 	if dropped := m.settleCancelled(slot); dropped {
 		return false
 	}

@@ -209,7 +209,7 @@ func instrumentationOf(sources []*source) instrumentation {
 		size = len(set)
 		for _, s := range sources {
 			for _, f := range s.funcs {
-				if set.isAllOf(f.decl) {
+				if set.coversFunc(f.decl) {
 					set[f.decl.Name.Name] = true
 				}
 			}
@@ -219,7 +219,7 @@ func instrumentationOf(sources []*source) instrumentation {
 }
 
 // coversFunc reports whether f calls instrumentation functions and has no other effects or results.
-func (set instrumentation) isAllOf(f *ast.FuncDecl) bool {
+func (set instrumentation) coversFunc(f *ast.FuncDecl) bool {
 	calls := false
 	for n := range ast.Preorder(f.Body) {
 		switch n := n.(type) {

@@ -25,7 +25,7 @@ func (t *table) count(o outcome) int {
 }
 
 // killedAsLabeled reports whether the mutant was caught by the invariant named in its label.
-func (r result) named() bool { return r.kill.Broken&rule.SetOf(r.invariant) != 0 }
+func (r result) killedAsLabeled() bool { return r.kill.Broken&rule.SetOf(r.invariant) != 0 }
 
 // needsAttention reports whether the mutant's outcome was unexpected.
 func (r result) needsAttention() bool {
@@ -36,9 +36,9 @@ func (r result) isFalseAlarm() bool { return r.label == labelLegal && r.outcome 
 
 // A tally counts results.
 type tally struct {
-	total  int
-	killed int // killed by a sweep or the model checker
-	named  int // caught by the invariant named in the mutant's label
+	total           int
+	killed          int // killed by a sweep or the model checker
+	killedAsLabeled int // caught by the invariant named in the mutant's label
 }
 
 // tally counts the results for which include returns true.
@@ -51,8 +51,8 @@ func (t *table) tally(include func(result) bool) (n tally) {
 		if r.outcome == killedBySweep || r.outcome == killedByExplore {
 			n.killed++
 		}
-		if r.named() && !r.needsAttention() {
-			n.named++
+		if r.killedAsLabeled() && !r.needsAttention() {
+			n.killedAsLabeled++
 		}
 	}
 	return n
@@ -84,7 +84,7 @@ func (t *table) verdict() error {
 func (t *table) shortfalls() (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	for _, r := range t.rows {
-		if r.outcome == killedByExplore && r.invariant != "" && !r.named() {
+		if r.outcome == killedByExplore && r.invariant != "" && !r.killedAsLabeled() {
 			add("%s was not reported as %s", r.name, r.invariant)
 		}
 		if r.isFalseAlarm() {
@@ -110,7 +110,7 @@ func (t *table) shortfalls() (problems []string) {
 		if r.Kind == rule.Basic && t.options.checks.Has(spec.CheckPolicy) {
 			continue
 		}
-		if n := t.ofInvariant(r.ID); n.total > 0 && n.named == 0 {
+		if n := t.ofInvariant(r.ID); n.total > 0 && n.killedAsLabeled == 0 {
 			add("no mutant of %s was reported under that name", r.ID)
 		}
 	}
@@ -180,7 +180,7 @@ func (t *table) printByLabel(w io.Writer) {
 	}
 	for _, r := range rule.Contract {
 		if n := t.ofInvariant(r.ID); n.total > 0 {
-			fmt.Fprintf(w, "%-20s %8d %7d %16d\n", r.ID, n.total, n.killed, n.named)
+			fmt.Fprintf(w, "%-20s %8d %7d %16d\n", r.ID, n.total, n.killed, n.killedAsLabeled)
 		}
 	}
 	fmt.Fprintln(w)

@@ -97,15 +97,15 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 
 	out := newPrinter(ctx, stdout)
 	srv := clienttest.New(clienttest.Options{
-		Listeners:   listeners,
-		Addrs:       c.Advertise,
-		Secret:      secret,
-		Wire04:      c.Wire == "0.4",
-		Fingerprint: fingerprint,
-		FirstToken:  uint64(time.Now().UnixNano()),
-		LeasesRunOn: true,
-		Violation:   clienttest.Violation(c.Violate),
-		Refused:     func(client net.Addr, why string) { out.print("refused %v: %s", client, why) },
+		Listeners:      listeners,
+		Addrs:          c.Advertise,
+		Secret:         secret,
+		Wire04:         c.Wire == "0.4",
+		Fingerprint:    fingerprint,
+		FirstToken:     uint64(time.Now().UnixNano()),
+		PreserveLeases: true,
+		Violation:      clienttest.Violation(c.Violate),
+		Refused:        func(client net.Addr, why string) { out.print("refused %v: %s", client, why) },
 	})
 	defer srv.Close()
 

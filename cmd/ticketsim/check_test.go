@@ -130,7 +130,7 @@ func arbitraryHistory(r *rand.Rand) *model.History {
 			op.Key, op.Token = earlier.Key, earlier.Token
 			op.Kind, op.Outcome = model.Release, oneOf(r, model.Released, model.NotFound, model.Indeterminate)
 			op.Lease = 0
-			op.Tries = oneOf[uint8](r, 1, 2)
+			op.Attempts = oneOf[uint8](r, 1, 2)
 			op.Lane = r.IntN(4) == 0
 		}
 		h.Ops = append(h.Ops, op)

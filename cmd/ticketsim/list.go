@@ -91,7 +91,7 @@ func (c *listCmd) items(item func(name, about string)) {
 // aboutGroup describes a fault group by listing the faults that its rate applies to.
 func aboutGroup(g fault.Group) string {
 	var ways, secondary []string
-	for _, f := range g.Ways() {
+	for _, f := range g.PrimaryFaults() {
 		ways = append(ways, f.String())
 	}
 	for f := range fault.All {

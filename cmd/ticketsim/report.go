@@ -201,11 +201,11 @@ func (c *reportCmd) write(t *tool, r *report.Report) error {
 // gapError returns the error for the shards or seeds that are missing from the results.
 func gapError(g sweep.Gap) (err error) {
 	if len(g.Absent) == 0 && len(g.Missing) == 0 {
-		return exitWith(statusUnknown, "no results for nightly run %s", g.Night)
+		return exitWith(statusUnknown, "no results for nightly run %s", g.NightlyID)
 	}
 	name := g.Label()
-	if g.Night != "" {
-		name += fmt.Sprintf(" in nightly run %s, found in %s", g.Night, g.Dir)
+	if g.NightlyID != "" {
+		name += fmt.Sprintf(" in nightly run %s, found in %s", g.NightlyID, g.Dir)
 	}
 	if len(g.Absent) > 0 {
 		err = exitWith(statusUnknown, "%s: no results for shard %s", name, formatList(g.Absent))

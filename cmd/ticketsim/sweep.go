@@ -35,16 +35,16 @@ type sweepCmd struct {
 
 const shardFlagHelp = "Run shard I of N, counting from 0 (default: from JOB_COMPLETION_INDEX and JOB_COMPLETIONS)."
 
-// A nightFlag is the value of --night: a nightly run ID. See [sweep.Plan.Night].
+// A nightFlag is the value of --night: a nightly run ID. See [sweep.Plan.NightlyID].
 type nightFlag string
 
 // nightlyID matches valid nightly run IDs, which are safe to print without quoting.
-var nightName = regexp.MustCompile(`^[[:graph:]]{1,128}$`)
+var nightlyID = regexp.MustCompile(`^[[:graph:]]{1,128}$`)
 
 // UnmarshalText validates a nightly run ID. It rejects the empty string, which usually comes from an unset shell
 // variable.
 func (n *nightFlag) UnmarshalText(text []byte) error {
-	if !nightName.Match(text) {
+	if !nightlyID.Match(text) {
 		return fmt.Errorf("%.60q is not a valid ID: use 1 to 128 printable ASCII characters, with no spaces", text)
 	}
 	*n = nightFlag(text)
@@ -118,7 +118,7 @@ func (c *sweepCmd) Run(t *tool) error {
 
 // plan selects the seeds to run, according to the flags and the environment.
 func (c *sweepCmd) plan(spec sim.Spec) (sweep.Plan, error) {
-	p := sweep.Plan{Spec: spec, Seeds: sweep.Range{To: 10_000}, Night: string(c.Night)}
+	p := sweep.Plan{Spec: spec, Seeds: sweep.Range{To: 10_000}, NightlyID: string(c.Night)}
 	p.Commit = report.Commit(spec)
 	p.Timed = c.For != nil
 	if p.Timed {

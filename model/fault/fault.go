@@ -51,10 +51,10 @@ type Row struct {
 	// the violation and must not blame the client for anything that follows.
 	Breaks string
 	// VisibleToCallers is true if callers can observe the violated assumption in roughly a third of runs or more.
-	Shows bool
+	VisibleToCallers bool
 	// PassesLeaderCheck is true if the fault creates a false leader: a permanently broken node that still passes the
 	// leader check.
-	Poses bool
+	PassesLeaderCheck bool
 	// Suspends is true if the fault stops the client for the duration given by the trace event's Pause field.
 	Suspends bool
 }

@@ -41,6 +41,6 @@ func TestEveryFaultHasACompleteRow(t *testing.T) {
 func TestEveryGroupCanBeTurnedOn(t *testing.T) {
 	for g := range fault.Groups {
 		require.NotEmpty(t, g.String(), int(g))
-		require.NotEmpty(t, g.Ways(), g)
+		require.NotEmpty(t, g.PrimaryFaults(), g)
 	}
 }

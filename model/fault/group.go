@@ -53,11 +53,11 @@ func (g Group) String() string { return groupNames[g] }
 
 // PrimaryFaults returns the faults in g that are neither secondary nor variants. When the user sets a rate for g, each
 // run picks one of these faults and applies the rate to it.
-func (g Group) Ways() (ways []Fault) {
+func (g Group) PrimaryFaults() (faults []Fault) {
 	for f := range All {
 		if row := f.Row(); row.Group == g && !row.Secondary && row.Family == None {
-			ways = append(ways, f)
+			faults = append(faults, f)
 		}
 	}
-	return ways
+	return faults
 }

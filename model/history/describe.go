@@ -21,8 +21,8 @@ func Describe(h *model.History, i int) string {
 	if op.Token != 0 {
 		details = ", token " + trace.NumberText(op.Token)
 	}
-	if op.Tries > 1 {
-		details += fmt.Sprintf(", %d attempts", op.Tries)
+	if op.Attempts > 1 {
+		details += fmt.Sprintf(", %d attempts", op.Attempts)
 	}
 	if op.Lane {
 		details += ", for no caller"

@@ -153,7 +153,7 @@ func readAcquire(p *parser, op *model.Op) {
 func readRelease(p *parser, op *model.Op) {
 	op.Kind = model.Release
 	op.Token = p.named("token", 64)
-	op.Tries = uint8(p.named("tries", 8))
+	op.Attempts = uint8(p.named("tries", 8))
 	op.Lane = p.accept("lane")
 	op.Outcome = p.outcome()
 }

@@ -133,7 +133,7 @@ func validateAcquire(op *model.Op) error {
 	lateGrant := op.Outcome == model.Indeterminate && op.Token != 0
 	hasGrant := op.Outcome == model.Granted || lateGrant
 	switch {
-	case op.Tries != 0 || op.Lane:
+	case op.Attempts != 0 || op.Lane:
 		return errors.New("tries and lane are valid only for a release")
 	case op.Wait > MillisMax || op.Lease > MillisMax:
 		return fmt.Errorf("wait is %d ms and lease is %d ms, want at most %d", op.Wait, op.Lease, MillisMax)
@@ -153,8 +153,8 @@ func validateRelease(op *model.Op) error {
 		return errors.New("wait and lease are valid only for an acquire")
 	case op.Token == 0:
 		return fmt.Errorf("%v without a token", op.Outcome)
-	case (op.Outcome == model.NotSent) != (op.Tries == 0):
-		return fmt.Errorf("%v after %d tries, want 0 for not-sent and at least 1 otherwise", op.Outcome, op.Tries)
+	case (op.Outcome == model.NotSent) != (op.Attempts == 0):
+		return fmt.Errorf("%v after %d tries, want 0 for not-sent and at least 1 otherwise", op.Outcome, op.Attempts)
 	}
 	return nil
 }

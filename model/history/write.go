@@ -38,9 +38,9 @@ func formatOp(h *model.History, op *model.Op) string {
 	start := fmt.Sprintf("%v c%d %s %v %v", op.Kind, op.Client, h.Keys[op.Key], op.Call, op.Return)
 	switch {
 	case op.Lane:
-		return fmt.Sprintf("%s token %d tries %d lane %v", start, op.Token, op.Tries, op.Outcome)
+		return fmt.Sprintf("%s token %d tries %d lane %v", start, op.Token, op.Attempts, op.Outcome)
 	case op.Kind == model.Release:
-		return fmt.Sprintf("%s token %d tries %d %v", start, op.Token, op.Tries, op.Outcome)
+		return fmt.Sprintf("%s token %d tries %d %v", start, op.Token, op.Attempts, op.Outcome)
 	case op.Token != 0:
 		return fmt.Sprintf("%s wait %d %v %d lease %d", start, op.Wait, op.Outcome, op.Token, op.Lease)
 	}

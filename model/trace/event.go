@@ -65,7 +65,7 @@ const (
 	CloseCalled // close-called
 	// Close is called again.
 	CloseRepeated // close-repeated
-	// The call identified by Op returns. Sets Outcome, Cause, Token, Lease, Deadline and Tries.
+	// The call identified by Op returns. Sets Outcome, Cause, Token, Lease, Deadline and Attempts.
 	OutcomeReached // outcome-reached
 
 	// Client events. All of these also set Client and Incarnation.
@@ -204,7 +204,7 @@ type Event struct {
 	Recovery uint8 // for recovery-phase acquires, the attempts remaining, including this one; otherwise 0
 	Outcome  Outcome
 	Cause    Cause
-	Tries    uint8 // how many times the release was sent, at least in part
+	Attempts uint8 // how many times the release was sent, at least in part
 
 	Unfinished  bool // the request was executed even though its frame was truncated
 	Released    bool // the lock was freed by a release rather than by lease expiry

@@ -19,7 +19,7 @@ func (e *Event) Hash(before uint64) uint64 {
 	}
 
 	what := uint64(e.Step)<<24 ^ uint64(e.Kind)<<16 ^ uint64(e.Frame)<<8 ^ flags
-	ended := uint64(e.Outcome)<<56 ^ uint64(e.Cause)<<48 ^ uint64(e.Reason)<<40 ^ uint64(e.Tries)<<32 ^
+	ended := uint64(e.Outcome)<<56 ^ uint64(e.Cause)<<48 ^ uint64(e.Reason)<<40 ^ uint64(e.Attempts)<<32 ^
 		uint64(uint32(e.Size))
 	where := uint64(uint16(e.Client))<<48 ^ uint64(uint16(e.Node))<<32 ^ uint64(uint16(e.Key))<<16 ^
 		uint64(e.Incarnation)

@@ -56,7 +56,7 @@ type Traits struct {
 	// ShortestTimeout is the minimum time the client waits before giving up on a dial, write, reply, unsent call or
 	// orphan. For an acquire's reply, it is measured from the end of the acquire's wait. Smaller values are looser.
 	ShortestTimeout Time
-	// LongestTimeout is an upper bound on every timeout, back-off and heartbeat interval, and on the total time for all
+	// LongestTimeout is an upper bound on every timeout, backoff and heartbeat interval, and on the total time for all
 	// attempts of one call. Larger values are looser.
 	LongestTimeout Time
 	// Slack is how long the client may take to react to an input or a timer. Larger values are looser. Guests and

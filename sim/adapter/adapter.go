@@ -127,7 +127,7 @@ type Setup struct {
 	// MaybeInject is for adapters that simulate transport faults themselves. The adapter calls it during a Step
 	// wherever f could occur on conn. It reports whether to inject f and, if so, records the fault in the trace.
 	// MaybeInject may be nil.
-	Strikes func(f fault.Fault, conn trace.ConnID) bool
+	MaybeInject func(f fault.Fault, conn trace.ConnID) bool
 	// Probes counts the client's coverage probes. It may be nil.
 	Probes *probe.Counts
 }
@@ -141,7 +141,7 @@ type Preempter interface {
 	Distance() Distance
 	// Passes is called when the client reaches the point selected by Distance. If it returns true, the goroutine passes
 	// the point without being preempted, and the client calls Passes again at the next eligible point.
-	Passes(Place) bool
+	Passes(PreemptionPoint) bool
 	// Preempted records a preemption. where is a printable description of the call the goroutine was about to make.
 	// pause is how long the goroutine sleeps on the client's clock, or 0 if it only yields. [trace.Traits.Slack] must
 	// allow for the pause.
@@ -150,7 +150,7 @@ type Preempter interface {
 
 // A PreemptionPoint is a location in a client's code where a goroutine can be preempted. It omits the line number so
 // that unrelated edits do not change it. Both function names are printable and contain no spaces.
-type Place struct {
+type PreemptionPoint struct {
 	Function string // the function about to run
 	Caller   string
 }
@@ -203,7 +203,7 @@ type Input struct {
 	// Last is set on a Received input if the node closed the connection and no more bytes will arrive.
 	Last bool
 	// Idle is set on a Tick if there have been no calls or faults for longer than any timeout, wait or lease.
-	Rested bool
+	Idle bool
 }
 
 // An EffectKind is the type of an [Effect].
@@ -232,9 +232,9 @@ type Effect struct {
 	Data    []byte // must stay unchanged until Wrote or Ended
 
 	// Optional details for a Close or Return. If set, all except Reason are checked for accuracy.
-	Reason trace.Reason
-	Cause  trace.Cause
-	Tries  uint8      // how many times a release was sent; if more than once, NotFound requires trace.CauseResent
-	Lease  uint32     // the grant's lease as reported by the client, in milliseconds
-	Valid  trace.Time // the grant's remaining validity as reported by the client, on its clock; 0 if not reported
+	Reason   trace.Reason
+	Cause    trace.Cause
+	Attempts uint8      // how many times a release was sent; if more than once, NotFound requires trace.CauseResent
+	Lease    uint32     // the grant's lease as reported by the client, in milliseconds
+	Valid    trace.Time // the grant's remaining validity as reported by the client, on its clock; 0 if not reported
 }

@@ -63,7 +63,7 @@ func withShare(share string) Options {
 	return Options{Spec: s, Adapter: busy, Seeds: 40}
 }
 
-func TestKnownViolationIsHeldToItsShare(t *testing.T) {
+func TestKnownViolationIsLimitedToItsPercentage(t *testing.T) {
 	failures, err := Failures(withShare("34%")) // Up to three times the share is accepted.
 	require.NoError(t, err)
 	require.Empty(t, failures)

@@ -68,7 +68,7 @@ func (k Known) Accepts(id string) bool {
 
 // Percentage returns the percentage of seeds expected to hit the violation with the given ID, and whether any entry
 // specifies one. If several entries do, the most specific one wins, with ties going to the highest percentage.
-func (k Known) Share(id string) (share Share, stated bool) {
+func (k Known) Percentage(id string) (percentage Percentage, stated bool) {
 	longest := 0
 	for _, entry := range k.Entries() {
 		prefix, text, ok := strings.Cut(entry, "=")
@@ -77,18 +77,18 @@ func (k Known) Share(id string) (share Share, stated bool) {
 		}
 		whole, tenths, _ := strings.Cut(strings.TrimSuffix(text, "%"), ".")
 		n, _ := strconv.Atoi(whole + cmp.Or(tenths, "0")) // The entry is valid.
-		if len(prefix) > longest || Share(n) > share {
-			share, longest = Share(n), len(prefix)
+		if len(prefix) > longest || Percentage(n) > percentage {
+			percentage, longest = Percentage(n), len(prefix)
 		}
 	}
-	return share, longest > 0
+	return percentage, longest > 0
 }
 
 // A Percentage is a fraction of a sweep's seeds, in tenths of a percent.
-type Share int
+type Percentage int
 
 // String returns a percentage such as "2.5%".
-func (s Share) String() string { return fmt.Sprintf("%d.%d%%", s/10, s%10) }
+func (s Percentage) String() string { return fmt.Sprintf("%d.%d%%", s/10, s%10) }
 
 // Union returns the entries that are in k or in other.
 func (k Known) Union(other Known) Known { return KnownOf(append(k.Entries(), other.Entries()...)...) }

@@ -61,8 +61,8 @@ func TestParseKnown(t *testing.T) {
 
 	k, err = ParseKnown("quiescence=2.5% quiescence cancel=1% cancel:a=100.0% moved")
 	require.NoError(t, err)
-	for id, want := range map[string]Share{"quiescence": 25, "cancel:b": 10, "cancel:a": 1000, "moved": 0, "busy": 0} {
-		share, stated := k.Share(id)
+	for id, want := range map[string]Percentage{"quiescence": 25, "cancel:b": 10, "cancel:a": 1000, "moved": 0, "busy": 0} {
+		share, stated := k.Percentage(id)
 		require.Equal(t, want, share, id)
 		require.Equal(t, want > 0, stated, id)
 	}
@@ -91,7 +91,7 @@ func TestCanonicalFaults(t *testing.T) {
 	require.Equal(t, "reordered-reply,drop=0.2,stall=0,crash=1,others=0", s.Faults)
 }
 
-func TestMostSpecificShareWins(t *testing.T) {
-	share, _ := KnownOf("cancel=50%", "cancel:a:b=0.1%", "cancel:a:b=2%").Share("cancel:a:b")
+func TestMostSpecificPercentageWins(t *testing.T) {
+	share, _ := KnownOf("cancel=50%", "cancel:a:b=0.1%", "cancel:a:b=2%").Percentage("cancel:a:b")
 	require.Equal(t, "2.0%", share.String())
 }

@@ -54,7 +54,7 @@ type Counts map[string]uint64
 const (
 	Linearizable = "linearizable"
 	Vacuous      = "vacuous"   // the history contains no grant that could have exposed a violation
-	SelfTest     = "self-test" // the history is linearizable up to a deliberate server fault
+	FaultyServer = "self-test" // the history is linearizable up to a deliberate server fault
 )
 
 // The names used in a [Summary]'s counts, in display order. Callers must not modify these slices.
@@ -62,7 +62,7 @@ var (
 	OperationNames = namesOf(model.Granted, model.NotFound)
 	FaultNames     = append(namesOf(fault.Reordering, fault.Cancellations), fault.NoGroup.String())
 	HistoryNames   = []string{
-		Linearizable, Vacuous, SelfTest,
+		Linearizable, Vacuous, FaultyServer,
 		string(checker.Violation), string(checker.Unknown), string(checker.Invalid), string(checker.InternalError),
 	}
 )
@@ -91,8 +91,8 @@ type Run struct {
 	// Checked covers only the history up to that point, and Damaged covers the whole history.
 	Checked, Damaged *checker.Result
 
-	SelfTest bool // the run counts toward Summary.FaultyServer
-	Caught   bool // the invariants detected that the server broke an assumption
+	FaultyServer bool // the run counts toward Summary.FaultyServer
+	Caught       bool // the invariants detected that the server broke an assumption
 }
 
 // Of returns the summary of one run.
@@ -126,7 +126,7 @@ func Of(r *Run) Summary {
 		s.Exercised[i.String()]++
 	}
 
-	if r.SelfTest {
+	if r.FaultyServer {
 		s.FaultyServer = 1
 		if r.Caught {
 			s.Caught = 1
@@ -146,7 +146,7 @@ func (r *Run) historyName() string {
 		// Only a failure to reach a verdict is worth reporting.
 		checked = r.Damaged
 		if checked.Verdict != checker.Unknown && checked.Verdict != checker.InternalError {
-			return SelfTest
+			return FaultyServer
 		}
 	}
 

@@ -132,7 +132,7 @@ func TestViolationIsExpectedOnlyAfterTheServersFault(t *testing.T) {
 	} {
 		s := summary.Of(&summary.Run{
 			History: &model.History{}, Probes: &probe.Counts{},
-			Checked: c.checked, Damaged: c.damaged, SelfTest: c.damaged != nil,
+			Checked: c.checked, Damaged: c.damaged, FaultyServer: c.damaged != nil,
 		})
 		require.Equal(t, summary.Counts{c.want: 1}, s.Histories)
 		require.Equal(t, c.rejected, s.Rejected)

@@ -63,7 +63,7 @@ func (v *View) CallText(call *facts.Call) string { return trace.OperationText(v.
 
 // HintText contrasts the leader hint in frame, which named v.Addrs[addr], with the dial in the current event. It quotes
 // both addresses because they may differ only slightly, for example in the port.
-func (v *View) HintText(frame facts.Mark, addr int) string {
+func (v *View) HintText(frame facts.EventRef, addr int) string {
 	return fmt.Sprintf("%v named node %d as the leader, with the address %s; the dial is to %s",
 		frame, addr%v.Nodes, trace.Quote([]byte(v.Addrs[addr])), trace.Quote(v.Event.Word))
 }
@@ -78,12 +78,12 @@ func (v *View) WhyUnwritten(note string) string {
 }
 
 // Fail reports that the current event violates invariant i by contradicting the given earlier event.
-func (v *View) Fail(i rule.Invariant, earlier facts.Mark, format string, args ...any) {
+func (v *View) Fail(i rule.Invariant, earlier facts.EventRef, format string, args ...any) {
 	v.FailAll(i, 0, earlier, format, args...)
 }
 
 // FailAll is like Fail, but also marks the invariants in others as violated. The failure is reported under i.
-func (v *View) FailAll(i rule.Invariant, others rule.Set, earlier facts.Mark, format string, args ...any) {
+func (v *View) FailAll(i rule.Invariant, others rule.Set, earlier facts.EventRef, format string, args ...any) {
 	f := NewFailure(v.Event, i.String(), earlier.Kind, fmt.Sprintf(format, args...))
 	f.Rules = others
 	v.Report(i, f, earlier.Step)
@@ -91,7 +91,7 @@ func (v *View) FailAll(i rule.Invariant, others rule.Set, earlier facts.Mark, fo
 
 // FailFor is like Fail, but also associates the failure with call. Use it when the note mentions a call that neither
 // event refers to.
-func (v *View) FailFor(call *facts.Call, i rule.Invariant, earlier facts.Mark, format string, args ...any) {
+func (v *View) FailFor(call *facts.Call, i rule.Invariant, earlier facts.EventRef, format string, args ...any) {
 	f := NewFailure(v.Event, i.String(), earlier.Kind, fmt.Sprintf(format, args...))
 	f.Call = call.Op
 	v.Report(i, f, earlier.Step)
@@ -100,12 +100,12 @@ func (v *View) FailFor(call *facts.Call, i rule.Invariant, earlier facts.Mark, f
 // Omit reports that the client violated invariant i by failing to act. cause is the earlier event that required a
 // reaction. related is a second event to include in the report, such as the call that should have returned; its kind
 // becomes part of the failure ID.
-func (v *View) Omit(i rule.Invariant, cause *trace.Event, related facts.Mark, format string, args ...any) {
+func (v *View) Omit(i rule.Invariant, cause *trace.Event, related facts.EventRef, format string, args ...any) {
 	v.OmitAll(i, 0, cause, related, fmt.Sprintf(format, args...))
 }
 
 // OmitAll is like Omit, but also marks the invariants in others as violated. The failure is reported under i.
-func (v *View) OmitAll(i rule.Invariant, others rule.Set, cause *trace.Event, related facts.Mark, note string) {
+func (v *View) OmitAll(i rule.Invariant, others rule.Set, cause *trace.Event, related facts.EventRef, note string) {
 	f := NewFailure(cause, i.String(), related.Kind, note)
 	f.Rules = others
 	f.Omission = true

@@ -28,11 +28,11 @@ func checkFatalFrames(v *check.View) {
 		note := "the client should have closed " + facts.ConnText(conn.ID) + " immediately"
 		if conn.FatalRule == rule.Unmatched {
 			named := facts.First(v.Calls, func(call *facts.Call) bool {
-				return call.Name == facts.NameOf(frame)
+				return call.MatchKey == facts.MatchKeyOf(frame)
 			})
 			note = "this reply matches no request, but the connection stayed open" + otherConnText(named, conn.ID)
 		}
-		omitReaction(v, conn.FatalRule, frame, facts.MarkOfKind(trace.ConnOpened), note)
+		omitReaction(v, conn.FatalRule, frame, facts.RefOfKind(trace.ConnOpened), note)
 	}
 }
 
@@ -49,7 +49,7 @@ func countClose(v *check.View) {
 	case mustCloseForFrame(v, conn):
 		v.Count(conn.FatalRule)
 	case conn.IsUsable() && !conn.Tainted && !v.Shutdown.Called:
-		if start, since := oldestWork(v, conn); start != nil && v.MayHavePassed(since, patience(v)) {
+		if start, since := oldestWork(v, conn); start != nil && v.MayHavePassed(since, minGiveUpDelay(v)) {
 			v.Count(rule.Stall)
 		}
 	}
@@ -64,10 +64,10 @@ type cancels struct {
 
 type cancel struct {
 	conn    trace.ConnID
-	request facts.Name
+	request facts.MatchKey
 	at      facts.Moment
 	timeout facts.Moment // the earliest moment at which the call may time out
-	event   facts.Mark
+	event   facts.EventRef
 }
 
 func (k *cancels) observe(v *check.View) {
@@ -75,10 +75,10 @@ func (k *cancels) observe(v *check.View) {
 	switch e := v.Event; {
 	case call == nil || call.Release:
 	case e.Kind == trace.CancelCalled && call.WaitsOn(call.Conn):
-		k.open = append(k.open, cancel{call.Conn, call.Name, v.Now(), earliestTimeout(v, call), facts.MarkOf(e)})
+		k.open = append(k.open, cancel{call.Conn, call.MatchKey, v.Now(), earliestTimeout(v, call), facts.RefTo(e)})
 	case e.Kind == trace.FrameWritten && call.Cancelled && !call.DoneBefore:
 		// The cancellation raced with the write. Since the client wrote the request anyway, it must now withdraw it.
-		k.open = append(k.open, cancel{e.Conn, facts.NameOf(e), v.Now(), earliestTimeout(v, call), call.Cancel})
+		k.open = append(k.open, cancel{e.Conn, facts.MatchKeyOf(e), v.Now(), earliestTimeout(v, call), call.Cancel})
 	}
 }
 
@@ -91,12 +91,12 @@ func (k *cancels) check(v *check.View) {
 			return false
 		}
 		// This check may run long after the close was due, so consider only timeouts that could have fired by then.
-		overdueFor := max(0, v.Now().Free-c.at.Free-v.Traits.Slack-facts.Resolution)
+		overdueFor := max(0, v.Now().Unblocked-c.at.Unblocked-v.Traits.Slack-facts.Resolution)
 		raced := v.MayHavePassed(c.timeout, overdueFor) || v.Shutdown.Called
 
 		conn := v.FindConn(c.conn)
 		if !raced && v.FindRequest(c.conn, c.request) != nil && conn.IsUsable() && !conn.Tainted {
-			omitReaction(v, rule.Cancel, v.EventOf(&c.event), facts.MarkOfKind(trace.FrameSent),
+			omitReaction(v, rule.Cancel, v.EventOf(&c.event), facts.RefOfKind(trace.FrameSent),
 				"the cancelled call's request was written, but its connection stayed open")
 		}
 		return true
@@ -115,7 +115,7 @@ func checkStalls(v *check.View) {
 			continue
 		}
 		if start, since := oldestWork(v, conn); start != nil && v.HasPassed(since, limit) {
-			v.Omit(rule.Stall, v.EventOf(start), facts.MarkOfKind(trace.DialStarted), "this stalled for %s, twice "+
+			v.Omit(rule.Stall, v.EventOf(start), facts.RefOfKind(trace.DialStarted), "this stalled for %s, twice "+
 				"the client's longest timeout, but the client did not close the connection", trace.Span(limit))
 		}
 	}
@@ -124,7 +124,7 @@ func checkStalls(v *check.View) {
 // oldestWork finds the oldest operation on conn that must close the connection if it stalls: a handshake, a write, or a
 // release the client started itself. It returns the operation's first event and when it began waiting, or nil if there
 // is none. Callers' requests are excluded because the client may fail the call and keep the connection.
-func oldestWork(v *check.View, conn *facts.Conn) (start *facts.Mark, since facts.Moment) {
+func oldestWork(v *check.View, conn *facts.Conn) (start *facts.EventRef, since facts.Moment) {
 	// A real process considers a write complete once the socket buffers the bytes, even if the trace still shows it as
 	// pending.
 	accepted := v.Traits.Sockets && conn.Write.Size > 0
@@ -136,7 +136,7 @@ func oldestWork(v *check.View, conn *facts.Conn) (start *facts.Mark, since facts
 	}
 
 	own := facts.First(v.Requests, func(req *facts.Request) bool {
-		return req.Conn == conn.ID && req.Release && !v.GrantOf(req.Name).ReleaseCalled
+		return req.Conn == conn.ID && req.Release && !v.GrantOf(req.MatchKey).ReleaseCalled
 	})
 	if own == nil {
 		return nil, since

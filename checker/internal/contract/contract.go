@@ -53,7 +53,7 @@ type Checks struct {
 	pause       pause
 	pace        pace       `state:"unused: hundreds of dials"`
 	search      search     `state:"unused: healthy periods"`
-	standstill  standstill `state:"unused: calls long after the latest dial"`
+	inactivity  inactivity `state:"unused: calls long after the latest dial"`
 	delay       delay
 }
 
@@ -101,7 +101,7 @@ func (k *Checks) Observe(v *check.View) {
 		k.pause.observe(v, d)
 		k.pace.observe(v)
 		k.search.observe(v)
-		k.standstill.observe(v)
+		k.inactivity.observe(v)
 		k.delay.observe(v, d)
 	}
 
@@ -125,7 +125,7 @@ func (k *Checks) CheckTimers(v *check.View) {
 	checkCallsEnd(v)
 	checkCloseEnds(v)
 	checkLeavesFrozenNode(v)
-	k.standstill.check(v)
+	k.inactivity.check(v)
 }
 
 // CopyFrom copies src into k, reusing k's buffers.
@@ -135,7 +135,7 @@ func (k *Checks) CopyFrom(src *Checks) {
 	k.cancels.copyFrom(&src.cancels)
 	k.orphans.copyFrom(&src.orphans)
 	k.hint, k.pause, k.pace = src.hint, src.pause, src.pace
-	k.racedGrant, k.search, k.standstill, k.delay = src.racedGrant, src.search, src.standstill, src.delay
+	k.racedGrant, k.search, k.inactivity, k.delay = src.racedGrant, src.search, src.inactivity, src.delay
 }
 
 // Encode encodes the state of the checks.

@@ -21,7 +21,7 @@ func checkAddress(v *check.View, latest *hint) {
 	if latest.frame.Frame == wire.OpNotice {
 		others = rule.Notice.Set()
 	}
-	v.FailAll(rule.Moved, others, facts.MarkOfKind(trace.ReplyRead), "that address is not configured")
+	v.FailAll(rule.Moved, others, facts.RefOfKind(trace.ReplyRead), "that address is not configured")
 }
 
 // mayDialForOther reports whether the current dial may be unrelated to the last frame read, for one of these reasons:
@@ -39,8 +39,8 @@ func mayDialForOther(v *check.View) bool {
 type hint struct {
 	given bool
 	node  int16
-	addr  int        `state:"report"` // index of the hinted address in Config.Addrs
-	frame facts.Mark `state:"neutral: its kind of frame is encoded"`
+	addr  int            `state:"report"` // index of the hinted address in Config.Addrs
+	frame facts.EventRef `state:"neutral: its kind of frame is encoded"`
 	at    facts.Moment
 
 	others rule.Set `state:"report"` // additional rules that require the client to keep the hint
@@ -55,9 +55,9 @@ func (k *hint) observe(v *check.View, d *disturbance) {
 	switch {
 	case e.Kind == trace.ReplyRead && v.Conn != nil && (e.Frame == wire.OpMoved || e.Frame == wire.OpNotice):
 		node := v.NodeNamedBy(e)
-		served := !d.troubled || v.Conn.Proven && v.Conn.IsUsable() && !v.Conn.Tainted && d.isQuiet(v)
+		served := !d.unstable || v.Conn.Proven && v.Conn.IsUsable() && !v.Conn.Tainted && d.isQuiet(v)
 		given := served && v.Request == nil && node != trace.None && node != v.Conn.Node
-		*k = hint{given: given, node: node, addr: v.AddrNamedBy(e), frame: facts.MarkOf(e), at: v.Now()}
+		*k = hint{given: given, node: node, addr: v.AddrNamedBy(e), frame: facts.RefTo(e), at: v.Now()}
 	case e.Kind == trace.ReplyRead && k.given && keepsHint(e):
 		k.others = rule.Backoff.Set()
 	case e.Kind == trace.DialStarted && k.given:
@@ -114,30 +114,30 @@ func (k *hint) encode(e *facts.Encoder) {
 // pause verifies that the client does not redial immediately after an error that requires a backoff (rule backoff). Any
 // nonzero pause is enough. A client with one connection per node may back off from each node separately.
 type pause struct {
-	owed     bool
+	required bool
 	node     int16
-	error    facts.Mark   `state:"report"`
-	at       facts.Moment `state:"derived: required, which ends when time passes"`
-	siblings bool         // the client has had two concurrent connections to the same node
+	error    facts.EventRef `state:"report"`
+	at       facts.Moment   `state:"derived: required, which ends when time passes"`
+	siblings bool           // the client has had two concurrent connections to the same node
 }
 
 func (k *pause) observe(v *check.View, d *disturbance) {
 	e := v.Event
 	// A new call or disturbance at the same instant could also explain an immediate dial.
 	isCall := e.Kind == trace.AcquireCalled || e.Kind == trace.ReleaseCalled
-	if k.owed && (d.fresh || isCall) && v.Reading == k.at.Reading {
-		k.owed = false
+	if k.required && (d.fresh || isCall) && v.Reading == k.at.Reading {
+		k.required = false
 	}
 
 	switch {
 	case e.Kind == trace.ReplyRead && v.Conn != nil && v.Request == nil && facts.ErrorCode(e) != "":
-		k.owed = v.Conn.IsUsable() && !v.Conn.Tainted && d.isQuiet(v) && !v.IsTimerDue()
-		k.node, k.error, k.at = v.Conn.Node, facts.MarkOf(e), v.Now()
+		k.required = v.Conn.IsUsable() && !v.Conn.Tainted && d.isQuiet(v) && !v.IsTimerDue()
+		k.node, k.error, k.at = v.Conn.Node, facts.RefTo(e), v.Now()
 	case e.Kind == trace.DialStarted:
 		sibling := func(conn *facts.Conn) bool { return conn.Node == e.Node && conn.IsUsable() }
 		k.siblings = k.siblings || facts.First(v.Conns, sibling) != nil
-		if k.owed && (v.MostConns == 1 && v.UsableConns() == 0 || e.Node == k.node && !k.siblings) {
-			k.owed = false
+		if k.required && (v.MostConns == 1 && v.UsableConns() == 0 || e.Node == k.node && !k.siblings) {
+			k.required = false
 			k.checkDial(v)
 		}
 	}
@@ -153,8 +153,8 @@ func (k *pause) checkDial(v *check.View) {
 }
 
 func (k *pause) encode(e *facts.Encoder) {
-	e.Flags(k.owed, k.siblings)
-	if k.owed {
+	e.Flags(k.required, k.siblings)
+	if k.required {
 		e.Uints(uint64(k.node))
 		e.Timer(k.at, 0)
 	}
@@ -164,21 +164,21 @@ func (k *pause) encode(e *facts.Encoder) {
 // connection goes down and within unpacedWithin of the previous dial. The limit on consecutive unpaced dials is two per
 // address plus maxUnpaced.
 type pace struct {
-	hasty    int        // consecutive unpaced dials since a call last started or returned
+	unpaced  int        // consecutive unpaced dials since a call last started or returned
 	dialedAt trace.Time // on the simulator's clock, which is unaffected by clock faults
 	downAt   trace.Time
 	wentDown bool // a connection has gone down since the latest dial
 }
 
 const (
-	hastyWithin = 10 * trace.Millisecond
-	hastyMax    = 64
+	unpacedWithin = 10 * trace.Millisecond
+	maxUnpaced    = 64
 )
 
 func (k *pace) observe(v *check.View) {
 	switch e := v.Event; e.Kind {
 	case trace.AcquireCalled, trace.ReleaseCalled, trace.OutcomeReached:
-		k.hasty = 0
+		k.unpaced = 0
 	case trace.ConnClosed, trace.ConnEnded:
 		k.wentDown, k.downAt = true, e.At
 	case trace.DialStarted:
@@ -200,19 +200,19 @@ func checkRetry(v *check.View) {
 
 func (k *pace) checkDial(v *check.View) {
 	now := v.Event.At
-	hasty := k.wentDown && now == k.downAt && now-k.dialedAt < hastyWithin && !v.Shutdown.Called
+	unpaced := k.wentDown && now == k.downAt && now-k.dialedAt < unpacedWithin && !v.Shutdown.Called
 	if v.UsableConns() < v.MostConns { // The dial replaces a connection.
 		v.Count(rule.Paced)
 	}
 	k.dialedAt, k.wentDown = now, false
-	if !hasty {
-		k.hasty = 0
+	if !unpaced {
+		k.unpaced = 0
 		return
 	}
-	if k.hasty++; k.hasty > hastyMax+2*len(v.Addrs) {
-		v.Fail(rule.Paced, facts.MarkOfKind(trace.DialStarted),
-			"the client dialed %d times in a row without a pause, less than %s apart", k.hasty,
-			trace.Span(hastyWithin))
-		k.hasty = 0
+	if k.unpaced++; k.unpaced > maxUnpaced+2*len(v.Addrs) {
+		v.Fail(rule.Paced, facts.RefOfKind(trace.DialStarted),
+			"the client dialed %d times in a row without a pause, less than %s apart", k.unpaced,
+			trace.Span(unpacedWithin))
+		k.unpaced = 0
 	}
 }

@@ -28,12 +28,12 @@ import (
 // A client may ignore a reply only if an external disturbance races with it. Calls and connections that the client
 // abandons on its own do not count, or it could keep itself exempt indefinitely.
 type disturbance struct {
-	latest  facts.Moment `state:"neutral: its order is encoded"` // the latest disturbance
-	warning facts.Moment // the latest disturbance, "notice" or "busy"; any of these may delay new calls
-	outside facts.Moment `state:"unused: slack"` // the latest disturbance not caused by the client itself
+	latest   facts.Moment `state:"neutral: its order is encoded"` // the latest disturbance
+	warning  facts.Moment // the latest disturbance, "notice" or "busy"; any of these may delay new calls
+	external facts.Moment `state:"unused: slack"` // the latest disturbance not caused by the client itself
 
-	troubled bool         // the client has not yet recovered from the latest disturbance
-	calmFrom facts.Moment `state:"neutral: its order is encoded"` // when the client last became stable
+	unstable   bool         // the client has not yet recovered from the latest disturbance
+	stableFrom facts.Moment `state:"neutral: its order is encoded"` // when the client last became stable
 
 	served    bool         // a call started after the latest warning received its reply
 	ready     bool         // see isReady
@@ -44,7 +44,7 @@ type disturbance struct {
 
 // isUndisturbed reports whether nothing has happened that would justify abandoning call.
 func (d *disturbance) isUndisturbed(v *check.View, call *facts.Call) bool {
-	return !d.troubled && !call.Tainted && v.Precedes(d.calmFrom, call.Start)
+	return !d.unstable && !call.Tainted && v.Precedes(d.stableFrom, call.Start)
 }
 
 // hasFoundReady reports whether call is undisturbed and the client has been ready to write since before the call began.
@@ -62,7 +62,7 @@ func (d *disturbance) hasUnracedReply(v *check.View, call *facts.Call) bool {
 	if conn := v.FindConn(call.Conn); call.AfterFatal || conn == nil || conn.Torn {
 		return false
 	}
-	return v.Precedes(d.outside, call.ChangedAt) && !v.IsTimerDue()
+	return v.Precedes(d.external, call.ChangedAt) && !v.IsTimerDue()
 }
 
 // mayBackOff reports whether part of the client may still be backing off even though calls are succeeding again.
@@ -85,7 +85,7 @@ func (d *disturbance) update(v *check.View) {
 
 	// When the client closes a connection, the close counts as external only if a timer may have triggered it.
 	if d.fresh && (v.Event.Kind != trace.ConnClosed || v.IsTimerDue()) {
-		d.outside = v.Now()
+		d.external = v.Now()
 	}
 }
 
@@ -97,7 +97,7 @@ func (d *disturbance) record(v *check.View) {
 		d.disturb(v)
 	case e.Kind == trace.ReplyRead && (e.Frame == wire.OpNotice || e.Frame == wire.OpBusy):
 		d.warning, d.served, d.ready = v.Now(), false, false
-	case e.Kind == trace.ReplyRead && v.Request != nil && (d.troubled || !d.served):
+	case e.Kind == trace.ReplyRead && v.Request != nil && (d.unstable || !d.served):
 		d.recordReply(v)
 	case e.Kind == trace.DialStarted, e.Kind == trace.ConnClosed, e.Kind == trace.FrameWritten && e.LeaderCheck:
 		d.ready = false
@@ -108,20 +108,20 @@ func (d *disturbance) record(v *check.View) {
 
 func (d *disturbance) disturb(v *check.View) {
 	d.latest, d.warning = v.Now(), v.Now()
-	d.troubled, d.served, d.ready = true, false, false
+	d.unstable, d.served, d.ready = true, false, false
 }
 
 // recordReply marks the client as stable if the current reply shows that it is serving calls again.
 func (d *disturbance) recordReply(v *check.View) {
 	req := v.Request
 	call := facts.First(v.Calls, func(call *facts.Call) bool {
-		return call.Name == req.Name && call.WaitsOn(req.Conn)
+		return call.MatchKey == req.MatchKey && call.WaitsOn(req.Conn)
 	})
 	if call == nil || facts.First(v.Conns, isDoomed) != nil || v.IsShared(call) || v.Shutdown.Called {
 		return
 	}
-	if d.troubled && v.Precedes(d.latest, call.Start) {
-		d.troubled, d.calmFrom = false, v.Now()
+	if d.unstable && v.Precedes(d.latest, call.Start) {
+		d.unstable, d.stableFrom = false, v.Now()
 	}
 	d.served = v.Precedes(d.warning, call.Start)
 }
@@ -166,12 +166,12 @@ func isAftermath(v *check.View) bool {
 
 // minGiveUpDelay returns the minimum time before the client may time out an operation. It subtracts the slack because
 // the client may start its timer before the operation appears in the trace.
-func patience(v *check.View) trace.Time { return v.Traits.ShortestTimeout - v.Traits.Slack }
+func minGiveUpDelay(v *check.View) trace.Time { return v.Traits.ShortestTimeout - v.Traits.Slack }
 
 // earliestTimeout returns the earliest moment at which the client may time out call. The client's timers may run from
 // the start of the call, even if the request was written much later.
 func earliestTimeout(v *check.View, call *facts.Call) facts.Moment {
-	limit := patience(v)
+	limit := minGiveUpDelay(v)
 	if call.Stage != facts.Queued {
 		limit += min(call.Wait, call.WireWait)
 	}
@@ -183,7 +183,7 @@ func earliestTimeout(v *check.View, call *facts.Call) facts.Moment {
 
 // mayTimeOut reports whether any of the client's timeouts may have expired.
 func mayTimeOut(v *check.View) bool {
-	limit := patience(v)
+	limit := minGiveUpDelay(v)
 	if delay := v.RecentDelay(); delay > 0 && delay >= limit {
 		return true
 	}
@@ -198,8 +198,8 @@ func mayTimeOut(v *check.View) bool {
 			continue
 		}
 		// A client may treat the first leader check as part of the handshake.
-		shakesHands := !conn.Greeted || !conn.Admitted && v.IsChecking(conn)
-		if shakesHands && v.MayHavePassed(conn.DialedAt, limit) {
+		inHandshake := !conn.Greeted || !conn.Admitted && v.IsChecking(conn)
+		if inHandshake && v.MayHavePassed(conn.DialedAt, limit) {
 			return true
 		}
 		if conn.Writing && v.MayHavePassed(conn.WriteAt, limit) {
@@ -231,11 +231,11 @@ func isReady(v *check.View) bool {
 }
 
 func (d *disturbance) encode(e *facts.Encoder) {
-	e.Flags(d.troubled, d.served, d.ready)
+	e.Flags(d.unstable, d.served, d.ready)
 	e.Timer(d.warning, e.Traits.LongestTimeout)
 	for i := range e.Calls {
 		start := e.Calls[i].Start
-		e.Flags(d.troubled && e.Precedes(d.latest, start), !d.served && e.Precedes(d.warning, start),
-			!d.troubled && e.Precedes(d.calmFrom, start), d.ready && e.Precedes(d.readyFrom, start))
+		e.Flags(d.unstable && e.Precedes(d.latest, start), !d.served && e.Precedes(d.warning, start),
+			!d.unstable && e.Precedes(d.stableFrom, start), d.ready && e.Precedes(d.readyFrom, start))
 	}
 }

@@ -29,11 +29,11 @@ func checkFailure(v *check.View, d *disturbance) {
 	case call.Stage != facts.Queued && reactsToInputOn(v, call.Conn):
 		failOverreaction(v, rule.JustifiedFailure, "failing the call")
 	case call.Stage != facts.Queued:
-		v.Fail(rule.JustifiedFailure, facts.MarkOfKind(trace.FrameWritten), "its connection is up, and %s",
+		v.Fail(rule.JustifiedFailure, facts.RefOfKind(trace.FrameWritten), "its connection is up, and %s",
 			nothingWrong(v))
 	case d.hasFoundReady(v, call) && !mayBeFull(v) && !d.mayBackOff(v):
 		v.Fail(rule.JustifiedFailure, call.Called, "%s, but the client is connected and %s, and %s",
-			subjectText(v, call), roomText(v, len(v.Calls)-1), nothingWrong(v))
+			subjectText(v, call), capacityText(v, len(v.Calls)-1), nothingWrong(v))
 	}
 }
 
@@ -41,8 +41,8 @@ func checkFailure(v *check.View, d *disturbance) {
 // violates both the given guarantee and the rules for handling the input.
 func failOverreaction(v *check.View, guarantee rule.Invariant, reaction string) {
 	in := &v.Input
-	v.FailAll(facts.MostSpecific(in.Rules), in.Rules|guarantee.Set(), in.Mark,
-		"%v does not justify %s, and %s", in.Mark, reaction, nothingWrong(v))
+	v.FailAll(facts.MostSpecific(in.Rules), in.Rules|guarantee.Set(), in.EventRef,
+		"%v does not justify %s, and %s", in.EventRef, reaction, nothingWrong(v))
 }
 
 // reactsToInputOn reports whether the client must be reacting to input on conn rather than to a timer.
@@ -73,7 +73,7 @@ func subjectText(v *check.View, call *facts.Call) string {
 }
 
 // capacityText returns report text stating that the client has spare capacity, given the number of slots in use.
-func roomText(v *check.View, others int) string {
+func capacityText(v *check.View, others int) string {
 	return fmt.Sprintf("has spare capacity (%d of %d declared slots in use)", others, v.Traits.Capacity)
 }
 
@@ -111,7 +111,7 @@ func countKept(v *check.View, d *disturbance) {
 
 // undisturbedCallOn returns an undisturbed call that is waiting for a reply on the current event's connection, or nil.
 func undisturbedCallOn(v *check.View, d *disturbance) *facts.Call {
-	if v.Conn == nil || d.troubled {
+	if v.Conn == nil || d.unstable {
 		return nil
 	}
 	return facts.First(v.Calls, func(call *facts.Call) bool {
@@ -133,13 +133,13 @@ func (k *delay) check(v *check.View, d *disturbance) {
 		return
 	}
 	// If a reply only just freed a slot, the call may have been waiting for capacity until now.
-	waitsForRoom := func(conn *facts.Conn) bool { return !v.HasReacted(conn.HeardAt) }
+	justFreedSlot := func(conn *facts.Conn) bool { return !v.HasReacted(conn.HeardAt) }
 	call := facts.First(v.Calls, func(call *facts.Call) bool {
 		return call.NeedsRequest() && v.HasReacted(call.Start) && d.hasFoundReady(v, call) && !v.IsShared(call)
 	})
 	// A batching client may wait again after each write completes, so its slack starts over.
 	justWrote := v.IsWriting() || v.HasSlack() && !v.HasReacted(v.WroteAt)
-	if call == nil || justWrote || facts.First(v.Conns, waitsForRoom) != nil {
+	if call == nil || justWrote || facts.First(v.Conns, justFreedSlot) != nil {
 		return
 	}
 
@@ -165,15 +165,15 @@ func (k *delay) observe(v *check.View, d *disturbance) {
 }
 
 func reportDelay(v *check.View, call *facts.Call) {
-	note := v.WhyUnwritten("the client is connected and " + roomText(v, len(v.Requests)) +
+	note := v.WhyUnwritten("the client is connected and " + capacityText(v, len(v.Requests)) +
 		", but did not write the request")
-	omitReaction(v, rule.Prompt, v.EventOf(&call.Called), facts.MarkOfKind(trace.ReplyRead), note)
+	omitReaction(v, rule.Prompt, v.EventOf(&call.Called), facts.RefOfKind(trace.ReplyRead), note)
 }
 
 func (k *delay) encode(e *facts.Encoder) { e.Uints(uint64(k.late)) }
 
 // omitReaction reports that the client did not react to cause within its slack; see [check.View.Omit].
-func omitReaction(v *check.View, i rule.Invariant, cause *trace.Event, related facts.Mark, note string) {
+func omitReaction(v *check.View, i rule.Invariant, cause *trace.Event, related facts.EventRef, note string) {
 	v.Omit(i, cause, related, "%s%s", note, slackText(v))
 }
 

@@ -21,15 +21,15 @@ import (
 //
 // A client that declares a release lane must also dial in order to send the release.
 type orphans struct {
-	owed      []orphan
-	load      int // upper bound on the lane's length, including optional releases
-	overflows int // number of possible lane overflows; each allows the client to drop any one orphan
+	outstanding []orphan
+	load        int // upper bound on the lane's length, including optional releases
+	overflows   int // number of possible lane overflows; each allows the client to drop any one orphan
 }
 
 // An orphan is a grant that the client must release.
 type orphan struct {
-	facts.Name
-	delivery  facts.Mark `state:"neutral: its connection is encoded"`
+	facts.MatchKey
+	delivery  facts.EventRef `state:"neutral: its connection is encoded"`
 	arrivedAt facts.Moment
 
 	// dueAt is when the release became due. It starts as the arrival time and is reset whenever a connection that may
@@ -42,7 +42,7 @@ type orphan struct {
 	raced bool `state:"scratch"`
 	// mustDial is true if the client must dial to send the release. This applies only if the client was stable when the
 	// grant arrived and has not been disturbed since, which rules out a long backoff.
-	owesDial bool
+	mustDial bool
 
 	// These fields record where and when the client wrote a later acquire ahead of this orphan's release.
 	overtakenOn trace.ConnID
@@ -53,8 +53,8 @@ type orphan struct {
 
 func (k *orphans) observe(v *check.View, d *disturbance) {
 	e := v.Event
-	if len(k.owed) > 0 {
-		k.updateOwed(v, d)
+	if len(k.outstanding) > 0 {
+		k.updateOutstanding(v, d)
 	}
 
 	switch e.Kind {
@@ -66,21 +66,21 @@ func (k *orphans) observe(v *check.View, d *disturbance) {
 			k.add(v, d, &o)
 		}
 	case trace.FrameWritten:
-		if len(k.owed) > 0 {
+		if len(k.outstanding) > 0 {
 			k.observeWrite(v)
 		}
 	case trace.ConnClosed, trace.ConnEnded:
 		if v.GoesDown(e) && v.Conn.Open {
-			for i := range k.owed {
-				k.owed[i].dueAt = v.Now()
+			for i := range k.outstanding {
+				k.outstanding[i].dueAt = v.Now()
 			}
 		}
 	case trace.StepEnded:
 		// A ready client has written all its queued releases. It is also stable, so they were all answered and no
 		// longer occupy the lane.
 		if k.load > 0 && d.ready && v.HasReacted(d.readyFrom) && !v.IsWriting() {
-			k.load = len(k.owed)
-			k.overflows = min(k.overflows, len(k.owed))
+			k.load = len(k.outstanding)
+			k.overflows = min(k.overflows, len(k.outstanding))
 		}
 	}
 }
@@ -88,9 +88,9 @@ func (k *orphans) observe(v *check.View, d *disturbance) {
 // fill records that the client may have added the given number of grants to its release lane.
 func (k *orphans) fill(v *check.View, grants int) {
 	if grants > 0 {
-		room := max(1, v.Traits.Lane)
-		k.overflows = min(k.overflows+max(0, k.load+grants-room), len(k.owed)+1)
-		k.load = min(k.load+grants, room)
+		capacity := max(1, v.Traits.Lane)
+		k.overflows = min(k.overflows+max(0, k.load+grants-capacity), len(k.outstanding)+1)
+		k.load = min(k.load+grants, capacity)
 	}
 }
 
@@ -98,31 +98,31 @@ func (k *orphans) add(v *check.View, d *disturbance, o *facts.Orphan) {
 	k.fill(v, 1)
 	torn := v.Conn != nil && v.Conn.Torn
 	if o.Safe && !o.Old && !torn && !v.Shutdown.Called {
-		k.owed = append(k.owed, orphan{
-			Name: o.Name, delivery: o.Delivery, arrivedAt: v.Now(), dueAt: v.Now(),
-			raced: !d.isQuiet(v), owesDial: v.Traits.Lane > 0 && !d.troubled,
+		k.outstanding = append(k.outstanding, orphan{
+			MatchKey: o.MatchKey, delivery: o.Delivery, arrivedAt: v.Now(), dueAt: v.Now(),
+			raced: !d.isQuiet(v), mustDial: v.Traits.Lane > 0 && !d.unstable,
 		})
 	}
 }
 
 // updateOutstanding updates the outstanding releases and drops any that the current event waives.
-func (k *orphans) updateOwed(v *check.View, d *disturbance) {
-	for i := range k.owed {
-		o := &k.owed[i]
+func (k *orphans) updateOutstanding(v *check.View, d *disturbance) {
+	for i := range k.outstanding {
+		o := &k.outstanding[i]
 		o.raced = (o.raced || d.fresh) && !v.HasReacted(o.arrivedAt)
 		// A new disturbance may trigger a backoff that lasts until the orphan times out.
-		o.owesDial = o.owesDial && !d.fresh && v.Event.Kind != trace.DialStarted
+		o.mustDial = o.mustDial && !d.fresh && v.Event.Kind != trace.DialStarted
 	}
-	k.owed = slices.DeleteFunc(k.owed, func(o orphan) bool { return isLetOff(v, d, &o) })
+	k.outstanding = slices.DeleteFunc(k.outstanding, func(o orphan) bool { return isWaived(v, d, &o) })
 }
 
 // isWaived reports whether the current event frees the client from having to release o.
-func isLetOff(v *check.View, d *disturbance, o *orphan) bool {
+func isWaived(v *check.View, d *disturbance, o *orphan) bool {
 	e := v.Event
 	switch {
 	case v.Shutdown.Called:
 		return true
-	case e.Kind == trace.ReplyRead && facts.IsResult(e.Frame) && facts.ReleaseOf(e) == o.Name:
+	case e.Kind == trace.ReplyRead && facts.IsResult(e.Frame) && facts.ReleaseOf(e) == o.MatchKey:
 		return true // Either the release was answered, or the grant arrived again and may be in use.
 	case o.raced && e.Conn == o.delivery.Conn && (v.GoesDown(e) || v.Tears(e)):
 		return true
@@ -131,22 +131,22 @@ func isLetOff(v *check.View, d *disturbance, o *orphan) bool {
 	case v.Traits.Lane == 0 && (o.tried || (d.fresh || o.raced) && v.HasSlack() && !o.missed):
 		return true // Without a lane, one attempt is enough, and it may fail before it appears in the trace.
 	}
-	return o.overtakenOn == 0 && !o.owesDial && v.MayHavePassed(o.arrivedAt, patience(v))
+	return o.overtakenOn == 0 && !o.mustDial && v.MayHavePassed(o.arrivedAt, minGiveUpDelay(v))
 }
 
 // observeWrite checks that orphan releases are written before later acquires.
 func (k *orphans) observeWrite(v *check.View) {
 	e := v.Event
-	for i := range k.owed {
-		switch o := &k.owed[i]; {
+	for i := range k.outstanding {
+		switch o := &k.outstanding[i]; {
 		case e.Frame == wire.OpAcquire && v.Call != nil:
 			// After an error reply that leaves the connection open, the client may pause before retrying the release.
 			pauses := o.tried && v.HasErrorReplies()
-			isDue := v.Precedes(o.dueAt, v.Call.Start) && !v.MayHavePassed(o.arrivedAt, patience(v))
-			if o.overtakenOn == 0 && isDue && !v.IsInFlight(o.Name) && !pauses {
+			isDue := v.Precedes(o.dueAt, v.Call.Start) && !v.MayHavePassed(o.arrivedAt, minGiveUpDelay(v))
+			if o.overtakenOn == 0 && isDue && !v.IsInFlight(o.MatchKey) && !pauses {
 				o.overtakenOn, o.overtakenAt, o.overtakenIn = e.Conn, v.Now(), e.Step
 			}
-		case e.Frame != wire.OpRelease || facts.NameOf(e) != o.Name:
+		case e.Frame != wire.OpRelease || facts.MatchKeyOf(e) != o.MatchKey:
 		case o.overtakenOn == e.Conn && v.Call == nil:
 			v.Fail(rule.Lane, o.delivery, "a later acquire was written first, but this release had been due since %v",
 				o.delivery)
@@ -157,15 +157,15 @@ func (k *orphans) observeWrite(v *check.View) {
 			if o.tried || e.Conn != o.delivery.Conn {
 				v.Count(rule.Lane)
 			}
-			o.tried, o.owesDial, o.overtakenOn, o.missed = true, false, 0, false
+			o.tried, o.mustDial, o.overtakenOn, o.missed = true, false, 0, false
 		}
 	}
 }
 
 // check reports orphans that were not released in time, unless a lane overflow could have dropped them.
 func (k *orphans) check(v *check.View) {
-	for i := len(k.owed) - 1; i >= 0; i-- {
-		o := &k.owed[i]
+	for i := len(k.outstanding) - 1; i >= 0; i-- {
+		o := &k.outstanding[i]
 		o.updateMissed(v)
 		broken, note := o.omission(v)
 		if note == "" {
@@ -177,10 +177,10 @@ func (k *orphans) check(v *check.View) {
 			if o.missed {
 				note += ", although it wrote a later acquire in step " + trace.NumberText(uint64(o.overtakenIn))
 			}
-			v.OmitAll(broken, rule.Orphan.Set(), v.EventOf(&o.delivery), facts.MarkOfKind(trace.FrameWritten),
+			v.OmitAll(broken, rule.Orphan.Set(), v.EventOf(&o.delivery), facts.RefOfKind(trace.FrameWritten),
 				"no caller received this grant, and "+note)
 		}
-		k.owed = facts.Remove(k.owed, o)
+		k.outstanding = facts.Remove(k.outstanding, o)
 	}
 }
 
@@ -190,7 +190,7 @@ func (k *orphans) check(v *check.View) {
 func (o *orphan) updateMissed(v *check.View) {
 	switch {
 	case o.overtakenOn == 0 || o.missed:
-	case !isReady(v) || v.FindConn(o.overtakenOn) == nil || v.MayHavePassed(o.arrivedAt, patience(v)):
+	case !isReady(v) || v.FindConn(o.overtakenOn) == nil || v.MayHavePassed(o.arrivedAt, minGiveUpDelay(v)):
 		o.overtakenOn = 0
 	default:
 		o.missed = v.HasReacted(o.overtakenAt) && !v.IsWriting()
@@ -206,26 +206,26 @@ func (o *orphan) omission(v *check.View) (_ rule.Invariant, note string) {
 			return rule.Lane, "the client did not retry after its release ended without a result"
 		}
 		return rule.Orphan, "the client did not release it"
-	case o.owesDial && len(v.Conns) == 0 && v.HasPassed(facts.Later(o.arrivedAt, v.EndedAt), v.Traits.LongestTimeout):
+	case o.mustDial && len(v.Conns) == 0 && v.HasPassed(facts.Later(o.arrivedAt, v.EndedAt), v.Traits.LongestTimeout):
 		return rule.Lane, "the client did not dial to release it"
 	}
 	return rule.Orphan, ""
 }
 
 func (k *orphans) copyFrom(src *orphans) {
-	k.owed = append(k.owed[:0], src.owed...)
+	k.outstanding = append(k.outstanding[:0], src.outstanding...)
 	k.load, k.overflows = src.load, src.overflows
 }
 
 func (k *orphans) encode(e *facts.Encoder) {
-	e.Uints(uint64(len(k.owed)), uint64(k.load), uint64(k.overflows))
-	for i := range k.owed {
-		o := &k.owed[i]
-		e.Name(o.Name)
+	e.Uints(uint64(len(k.outstanding)), uint64(k.load), uint64(k.overflows))
+	for i := range k.outstanding {
+		o := &k.outstanding[i]
+		e.MatchKey(o.MatchKey)
 		e.Timer(o.arrivedAt, e.Traits.LongestTimeout)
 		e.ConnID(o.overtakenOn)
 		e.ConnID(o.delivery.Conn)
-		e.Flags(o.tried, o.missed, o.owesDial)
+		e.Flags(o.tried, o.missed, o.mustDial)
 		for j := range e.Calls {
 			e.Flags(e.Precedes(o.dueAt, e.Calls[j].Start))
 		}

@@ -16,7 +16,7 @@ import (
 func mustProgress(v *check.View) bool { return v.Health.Since != facts.Never && !v.Shutdown.Called }
 
 // isToNonLeader reports whether conn is connected to a configured node other than the leader.
-func isAstray(v *check.View, conn *facts.Conn) bool {
+func isToNonLeader(v *check.View, conn *facts.Conn) bool {
 	return conn.Node != v.Server.Leader() && conn.Node != trace.None
 }
 
@@ -33,8 +33,8 @@ func checkLeavesFrozenNode(v *check.View) {
 			continue
 		}
 		conn := v.FindConn(req.Conn)
-		if !conn.Down && !conn.Tainted && isAstray(v, conn) && v.Health.Posing&(1<<conn.Node) == 0 {
-			v.Omit(rule.Progress, v.EventOf(&req.Frame), facts.MarkOfKind(trace.LeaderChanged),
+		if !conn.Down && !conn.Tainted && isToNonLeader(v, conn) && v.Health.FalseLeaders&(1<<conn.Node) == 0 {
+			v.Omit(rule.Progress, v.EventOf(&req.Frame), facts.RefOfKind(trace.LeaderChanged),
 				"the leader is reachable, but the call waited at node %d for %s, three times the client's "+
 					"longest timeout. That node would not pass a leader check", conn.Node, trace.Span(limit))
 		}
@@ -47,7 +47,7 @@ func checkLeavesFrozenNode(v *check.View) {
 // A client may try other nodes any number of times while it is backing off from the leader, so a violation is reported
 // only if the search also outlasts the backoff.
 type search struct {
-	tries    int
+	attempts int
 	since    facts.Moment // when the first attempt ended
 	latest   facts.Moment // when the latest attempt ended
 	leftFrom trace.ConnID // the last connection on which a caller gave up; not counted as an attempt
@@ -56,7 +56,7 @@ type search struct {
 func (k *search) observe(v *check.View) {
 	switch e, conn := v.Event, v.Conn; e.Kind {
 	case trace.FrameWritten:
-		if k.tries > 0 && v.Call != nil && conn != nil && conn.Node == v.Server.Leader() {
+		if k.attempts > 0 && v.Call != nil && conn != nil && conn.Node == v.Server.Leader() {
 			v.Count(rule.Progress)
 			*k = search{}
 		}
@@ -70,40 +70,40 @@ func (k *search) observe(v *check.View) {
 		}
 	case trace.ConnClosed, trace.ConnEnded:
 		if v.GoesDown(e) {
-			k.checkTry(v, conn)
+			k.checkAttempt(v, conn)
 		}
 	}
 }
 
 // checkAttempt counts conn, which is going down, as an attempt and reports a search that has exceeded its limit.
-func (k *search) checkTry(v *check.View, conn *facts.Conn) {
+func (k *search) checkAttempt(v *check.View, conn *facts.Conn) {
 	if !mustProgress(v) || conn.Node == v.Server.Leader() || k.since.Running < v.Health.Since.Running {
 		*k = search{leftFrom: k.leftFrom}
 	}
-	if !mustProgress(v) || !k.isTry(v, conn) {
+	if !mustProgress(v) || !k.isAttempt(v, conn) {
 		return
 	}
 	if conn.DialedAt.Step < k.latest.Step { // The connection overlaps the previous attempt.
 		return
 	}
-	if k.tries == 0 {
+	if k.attempts == 0 {
 		k.since = v.Now()
 	}
-	k.tries++
+	k.attempts++
 	k.latest = v.Now()
 
 	// The limit allows for a wrong hint from every address, and for a few retries per node.
-	if k.tries > 8*len(v.Addrs)+16 && v.HasPassed(k.since, 2*v.Traits.LongestTimeout) {
+	if k.attempts > 8*len(v.Addrs)+16 && v.HasPassed(k.since, 2*v.Traits.LongestTimeout) {
 		v.Fail(rule.Progress, conn.Dial,
-			"the leader is reachable, but the last %d attempts all went to other nodes", k.tries)
+			"the leader is reachable, but the last %d attempts all went to other nodes", k.attempts)
 		*k = search{}
 	}
 }
 
-func (k *search) isTry(v *check.View, conn *facts.Conn) bool {
+func (k *search) isAttempt(v *check.View, conn *facts.Conn) bool {
 	leaving := func(call *facts.Call) bool { return call.Conn == conn.ID && v.MayHavePassed(call.Deadline, 0) }
 	callerLeft := conn.ID == k.leftFrom || facts.First(v.Calls, leaving) != nil
-	if !isAstray(v, conn) || callerLeft {
+	if !isToNonLeader(v, conn) || callerLeft {
 		return false
 	}
 	// A client connected to the leader may keep dialing other nodes, as long as it sends them no requests.
@@ -116,22 +116,22 @@ func (k *search) isTry(v *check.View, conn *facts.Conn) bool {
 //
 // A backoff may fail calls for up to the longest timeout, and those failures may open a circuit breaker for the same
 // period again. Calls that fail after that point do not extend the allowance.
-type standstill struct {
-	since facts.Moment // when the client was last active or had a reason to back off
-	call  facts.Mark   // the first acquire called after twice the longest timeout without activity, if any
-	op    trace.OpID   // the acquire's ID while it is open, then 0
-	ended facts.Moment // when the acquire returned
+type inactivity struct {
+	since facts.Moment   // when the client was last active or had a reason to back off
+	call  facts.EventRef // the first acquire called after twice the longest timeout without activity, if any
+	op    trace.OpID     // the acquire's ID while it is open, then 0
+	ended facts.Moment   // when the acquire returned
 }
 
-func (k *standstill) observe(v *check.View) {
+func (k *inactivity) observe(v *check.View) {
 	switch e := v.Event; {
-	case k.since.Step == 0 || endsStandstill(v):
-		*k = standstill{since: v.Now()}
+	case k.since.Step == 0 || endsInactivity(v):
+		*k = inactivity{since: v.Now()}
 	case e.Kind == trace.AcquireCalled && k.call.Kind == trace.Nothing:
 		busy := func(conn *facts.Conn) bool { return conn.Down || conn.Writing || !conn.Greeted }
 		idle := len(v.Requests) == 0 && len(v.Calls) < v.Traits.Capacity && facts.First(v.Conns, busy) == nil
 		if idle && v.HasPassed(k.since, 2*v.Traits.LongestTimeout) {
-			k.call, k.op = facts.MarkOf(e), e.Op
+			k.call, k.op = facts.RefTo(e), e.Op
 		}
 	case e.Kind == trace.OutcomeReached && e.Op == k.op:
 		k.op, k.ended = 0, v.Now()
@@ -139,7 +139,7 @@ func (k *standstill) observe(v *check.View) {
 }
 
 // endsInactivity reports whether the current event shows client activity or could start a new backoff.
-func endsStandstill(v *check.View) bool {
+func endsInactivity(v *check.View) bool {
 	switch e := v.Event; e.Kind {
 	case trace.DialStarted, trace.ConnClosed, trace.ConnEnded:
 		return true
@@ -154,17 +154,17 @@ func endsStandstill(v *check.View) bool {
 }
 
 // check reports the failed acquire once the client has had time to start a background dial.
-func (k *standstill) check(v *check.View) {
+func (k *inactivity) check(v *check.View) {
 	limit := v.Traits.LongestTimeout
 	if k.call.Kind == trace.Nothing || k.op != 0 || !v.HasPassed(k.ended, limit) {
 		return
 	}
 	if !v.Shutdown.Called && len(v.Requests) == 0 {
-		v.Omit(rule.Progress, v.EventOf(&k.call), facts.MarkOfKind(trace.DialStarted),
+		v.Omit(rule.Progress, v.EventOf(&k.call), facts.RefOfKind(trace.DialStarted),
 			"the call failed unsent, and the client neither dialed nor wrote a request for more than %s, three times "+
 				"its longest timeout", trace.Span(3*limit))
 	}
-	*k = standstill{since: v.Now()}
+	*k = inactivity{since: v.Now()}
 }
 
 // checkRecovers requires the client's last recovery attempt to succeed. After faults stop, the workload makes several
@@ -175,7 +175,7 @@ func checkRecovers(v *check.View) {
 	case v.Event.Outcome == trace.Granted:
 		v.Count(rule.Recovers)
 	case call.Recovery == 1:
-		v.Fail(rule.Recovers, facts.MarkOfKind(trace.FaultsEnded),
+		v.Fail(rule.Recovers, facts.RefOfKind(trace.FaultsEnded),
 			"the faults have stopped, but every attempt to acquire this free lock failed, including this final one")
 	}
 }

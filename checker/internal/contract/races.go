@@ -18,9 +18,9 @@ import (
 //
 // Doing neither is a violation. Tracking one grant at a time is enough to catch a client that leaks them.
 type racedGrant struct {
-	owed     bool
-	name     facts.Name // the grant's key and token
-	delivery facts.Mark `state:"neutral: its connection is encoded"`
+	pending  bool
+	grant    facts.MatchKey // the grant's key and token
+	delivery facts.EventRef `state:"neutral: its connection is encoded"`
 	at       facts.Moment
 	missed   bool // the client was able to write but did not react within its slack
 
@@ -31,20 +31,20 @@ type racedGrant struct {
 // have overflowed.
 func (k *racedGrant) observe(v *check.View, lane *orphans) {
 	e := v.Event
-	if k.owed && k.isAnsweredBy(v) {
+	if k.pending && k.isResolvedBy(v) {
 		v.Count(rule.Orphan)
-		k.owed = false
+		k.pending = false
 	}
-	if !k.owed && (e.Kind == trace.ReplyRead || e.Kind == trace.OutcomeReached) {
+	if !k.pending && (e.Kind == trace.ReplyRead || e.Kind == trace.OutcomeReached) {
 		if o, ok := v.OrphanOf(e); ok && o.Matched {
-			k.owed, k.name, k.delivery, k.at, k.missed = true, o.Name, o.Delivery, v.Now(), false
+			k.pending, k.grant, k.delivery, k.at, k.missed = true, o.MatchKey, o.Delivery, v.Now(), false
 		}
 	}
 	if e.Kind == trace.ReplyRead && v.Request != nil && isBackgroundRelease(v.Request) {
 		k.freedAt = v.Now()
 	}
-	if k.owed && !k.missed && (k.mayNotFit(v, lane) || k.isCopiedBy(e) || !isReady(v)) {
-		k.owed = false
+	if k.pending && !k.missed && (k.mayNotFit(v, lane) || k.isCopiedBy(e) || !isReady(v)) {
+		k.pending = false
 	}
 }
 
@@ -57,23 +57,23 @@ func (k *racedGrant) mayNotFit(v *check.View, lane *orphans) bool {
 }
 
 // isResolvedBy reports whether the current event releases the grant or closes its connection in time.
-func (k *racedGrant) isAnsweredBy(v *check.View) bool {
+func (k *racedGrant) isResolvedBy(v *check.View) bool {
 	e := v.Event
-	return e.Kind == trace.FrameWritten && facts.NameOf(e) == k.name ||
+	return e.Kind == trace.FrameWritten && facts.MatchKeyOf(e) == k.grant ||
 		e.Kind == trace.ConnClosed && e.Conn == k.delivery.Conn && !k.missed
 }
 
 // isCopiedBy reports whether e delivers the same token again, in which case the client may assume the lock is in use.
 func (k *racedGrant) isCopiedBy(e *trace.Event) bool {
-	return e.Kind == trace.ReplyRead && e.Frame == wire.OpGranted && e.Token == k.name.ID && e.Step > k.delivery.Step
+	return e.Kind == trace.ReplyRead && e.Frame == wire.OpGranted && e.Token == k.grant.ID && e.Step > k.delivery.Step
 }
 
 func (k *racedGrant) check(v *check.View) {
-	if !k.owed {
+	if !k.pending {
 		return
 	}
 	if v.Shutdown.Called {
-		k.owed = false
+		k.pending = false
 		return
 	}
 
@@ -81,21 +81,21 @@ func (k *racedGrant) check(v *check.View) {
 	// it may have timed out while the client was blocked on a write or held up. Time spent unblocked does not count
 	// toward that timeout, because this check may run long after the release was due.
 	if !k.missed {
-		free := v.Now().Free - k.at.Free
-		k.owed = isReady(v) && !v.MayHavePassed(k.at, patience(v)+free)
-		k.missed = k.owed && !v.IsWriting() && v.HasReacted(k.at)
+		unblocked := v.Now().Unblocked - k.at.Unblocked
+		k.pending = isReady(v) && !v.MayHavePassed(k.at, minGiveUpDelay(v)+unblocked)
+		k.missed = k.pending && !v.IsWriting() && v.HasReacted(k.at)
 	}
 	if k.missed && v.HasPassed(k.at, v.Traits.ShortestTimeout) {
-		v.Omit(rule.Orphan, v.EventOf(&k.delivery), facts.MarkOfKind(trace.OutcomeReached),
+		v.Omit(rule.Orphan, v.EventOf(&k.delivery), facts.RefOfKind(trace.OutcomeReached),
 			"the caller never received this grant, and the client neither released it nor closed the connection")
-		k.owed = false
+		k.pending = false
 	}
 }
 
 func (k *racedGrant) encode(e *facts.Encoder) {
-	e.Flags(k.owed, k.owed && k.missed)
-	if k.owed {
-		e.Name(k.name)
+	e.Flags(k.pending, k.pending && k.missed)
+	if k.pending {
+		e.MatchKey(k.grant)
 		e.ConnID(k.delivery.Conn)
 		e.Timer(k.at, e.Traits.ShortestTimeout)
 	}

@@ -22,19 +22,19 @@ func checkRelease(v *check.View) {
 	if v.Event.Frame != wire.OpRelease {
 		return
 	}
-	name := facts.NameOf(v.Event)
-	switch g := v.GrantOf(name); {
-	case name.IsLeaderCheck() || g.Orphaned:
-	case g.IsInUse() && v.Server.Holds(name):
-		failHolder(v, name)
+	grant := facts.MatchKeyOf(v.Event)
+	switch g := v.GrantOf(grant); {
+	case grant.IsLeaderCheck() || g.Orphaned:
+	case g.IsInUse() && v.Server.Holds(grant):
+		failHolder(v, grant)
 	case g != facts.Grant{}:
-	case name.Key >= 0 || facts.First(v.Calls, func(call *facts.Call) bool { return hasTokenOf(call, name) }) != nil:
+	case grant.Key >= 0 || facts.First(v.Calls, func(call *facts.Call) bool { return hasTokenOf(call, grant) }) != nil:
 		failWithClosestCall(v, rule.Orphan, trace.ReplyRead, "no reply granted this lock with this token")
 	}
 }
 
 // hasTokenOf reports whether call is a Release that is waiting to be written and has the same token as release.
-func hasTokenOf(call *facts.Call, release facts.Name) bool {
+func hasTokenOf(call *facts.Call, release facts.MatchKey) bool {
 	return call.Release && call.NeedsRequest() && call.ID == release.ID
 }
 
@@ -44,18 +44,18 @@ func checkGrantNotReleased(v *check.View) {
 	if v.Event.Outcome != trace.Granted {
 		return
 	}
-	name := v.Call.GrantName(v.Event.Token)
-	switch g := v.GrantOf(name); {
+	grant := v.Call.GrantKey(v.Event.Token)
+	switch g := v.GrantOf(grant); {
 	case g.ReleaseCalled || g.Orphaned:
 	case g.Written:
-		failHolder(v, name)
+		failHolder(v, grant)
 	default:
 		v.Count(rule.Holder)
 	}
 }
 
-func failHolder(v *check.View, grant facts.Name) {
-	v.Fail(rule.Holder, facts.MarkOfKind(trace.LockGranted), "the client released token %s, which a caller holds",
+func failHolder(v *check.View, grant facts.MatchKey) {
+	v.Fail(rule.Holder, facts.RefOfKind(trace.LockGranted), "the client released token %s, which a caller holds",
 		trace.NumberText(grant.ID))
 }
 
@@ -73,7 +73,7 @@ func failWithClosestCall(v *check.View, i rule.Invariant, related trace.Kind, no
 // closestCall looks for an unwritten call that differs from the current request only in its op, key or token. It
 // returns the call and a description of the difference, or nil if there is no such call.
 func closestCall(v *check.View) (closest *facts.Call, difference string) {
-	frame := facts.NameOf(v.Event)
+	frame := facts.MatchKeyOf(v.Event)
 	for i := range v.Calls {
 		switch call := &v.Calls[i]; {
 		case !call.NeedsRequest():
@@ -90,7 +90,7 @@ func closestCall(v *check.View) (closest *facts.Call, difference string) {
 	return closest, difference
 }
 
-func requestText(request facts.Name) string {
+func requestText(request facts.MatchKey) string {
 	if request.Release {
 		return "a release"
 	}

@@ -23,7 +23,7 @@ func checkWellFormed(v *check.View) {
 	if e.Frame != wire.OpNone || v.Conn == nil || v.Conn.SawFatal() || v.Conn.Tainted {
 		return
 	}
-	opened := facts.MarkOfKind(trace.ConnOpened)
+	opened := facts.RefOfKind(trace.ConnOpened)
 	switch {
 	case e.WrongDigest && !v.Conn.Challenged:
 		v.FailAll(rule.Fatal, rule.Handshake.Set(), opened, "the connection has not delivered its challenge yet")
@@ -140,7 +140,7 @@ func checkGrantTerms(v *check.View) {
 	// The client may have been held up between computing the validity period and returning it.
 	owner, _ := v.OwnerOf(call.ID)
 	if excess := v.Reading + e.Deadline - owner.LeaseEnds; excess > facts.Resolution+v.RecentDelay() {
-		v.Fail(rule.Terms, facts.MarkOfKind(trace.FrameWritten),
+		v.Fail(rule.Terms, facts.RefOfKind(trace.FrameWritten),
 			"the validity is %s too long: the lease may have begun when the request was written", trace.Span(excess))
 	}
 }

@@ -45,7 +45,7 @@ func guaranteesOfResult(v *check.View, d *disturbance) (rules rule.Set) {
 	if d.isUndisturbed(v, call) || d.hasUnracedReply(v, call) {
 		rules |= rule.JustifiedFailure.Set()
 	}
-	if call.Release && !v.MayBeForged(call) && v.GrantOf(call.Name).Freed != (v.Event.Outcome == trace.Released) {
+	if call.Release && !v.MayBeForged(call) && v.GrantOf(call.MatchKey).Freed != (v.Event.Outcome == trace.Released) {
 		rules |= rule.Committed.Set()
 	}
 	return rules
@@ -56,7 +56,7 @@ func mayReuseResult(v *check.View) bool {
 	if !v.Call.Repeated && !v.IsShared(v.Call) {
 		return false
 	}
-	g := v.GrantOf(v.Call.Name)
+	g := v.GrantOf(v.Call.MatchKey)
 	return v.Event.Outcome == trace.Released && g.Released || v.Event.Outcome == trace.NotFound && g.NotFound
 }
 
@@ -104,19 +104,19 @@ func failMismatch(v *check.View, others rule.Set) {
 		// Unmatched replies are handled below, because the client may have mistaken one for this call's reply.
 		v.FailAll(conn.FatalRule, others, conn.Fatal, "no reply is valid from %v onward%s", conn.Fatal, elsewhere)
 	case in.Answered && call.Conn == in.Conn:
-		v.FailAll(rule.NoFIFO, others, in.Mark, "%v answers another request", in.Mark)
+		v.FailAll(rule.NoFIFO, others, in.EventRef, "%v answers another request", in.EventRef)
 	case call.Lost:
 		broken := rule.EndsSent
 		if call.Release {
 			broken = rule.CloseProvesNothing
 		}
-		v.FailAll(broken, others, facts.MarkOfKind(trace.FrameSent),
+		v.FailAll(broken, others, facts.RefOfKind(trace.FrameSent),
 			"its connection ended before a reply arrived%s", elsewhere)
 	case mayMistakeFrame(v):
-		v.FailAll(facts.MostSpecific(in.Rules), others, in.Mark,
-			"%v does not answer its request%s", in.Mark, cmp.Or(elsewhere, differenceText(v)))
+		v.FailAll(facts.MostSpecific(in.Rules), others, in.EventRef,
+			"%v does not answer its request%s", in.EventRef, cmp.Or(elsewhere, differenceText(v)))
 	default:
-		v.FailAll(rule.Match, others, facts.MarkOfKind(trace.FrameWritten), "the call has not received a reply")
+		v.FailAll(rule.Match, others, facts.RefOfKind(trace.FrameWritten), "the call has not received a reply")
 	}
 }
 
@@ -130,19 +130,19 @@ func mayMistakeFrame(v *check.View) bool {
 // differenceText returns a note suffix describing how the reply just read differs from the current call's request. It
 // returns "" if the frame does not carry a result.
 func differenceText(v *check.View) string {
-	call, reply := v.Call, v.EventOf(&v.Input.Mark)
-	switch name := facts.NameOf(reply); {
+	call, reply := v.Call, v.EventOf(&v.Input.EventRef)
+	switch match := facts.MatchKeyOf(reply); {
 	case !facts.IsResult(reply.Frame):
 	case call.Conn == 0:
 		return ", which has not been written"
-	case name.Release != call.Release:
-		return ": it is the reply to " + requestText(name)
-	case name.Key != call.Key:
+	case match.Release != call.Release:
+		return ": it is the reply to " + requestText(match)
+	case match.Key != call.Key:
 		return ", which is for " + keyText(v, int16(call.Key))
-	case name.ID != call.ID && call.Release:
+	case match.ID != call.ID && call.Release:
 		return ", which has token " + trace.NumberText(call.ID)
-	case name.ID != call.ID:
-		return ", which has owner " + trace.NumberText(call.ID) + ", not " + trace.NumberText(name.ID)
+	case match.ID != call.ID:
+		return ", which has owner " + trace.NumberText(call.ID) + ", not " + trace.NumberText(match.ID)
 	}
 	return ""
 }
@@ -179,7 +179,7 @@ func checkCommitted(v *check.View, d *disturbance) {
 	case granted && owner.Token == 0:
 		v.Fail(rule.Committed, call.Called, "the server never granted this acquire")
 	case granted && owner.Token != e.Token, !granted && owner.Token != 0:
-		v.Fail(rule.Committed, facts.MarkOfKind(trace.LockGranted), "the server granted it token %s",
+		v.Fail(rule.Committed, facts.RefOfKind(trace.LockGranted), "the server granted it token %s",
 			trace.NumberText(owner.Token))
 	}
 }
@@ -188,14 +188,14 @@ func checkCommitted(v *check.View, d *disturbance) {
 // matters because a caller whose lease expired can no longer trust the work it did under the lock.
 func checkReleaseCommitted(v *check.View, d *disturbance) {
 	call := v.Call
-	switch g, cause := v.GrantOf(call.Name), v.Event.Cause; {
-	case v.Server.Holds(call.Name):
-		v.Fail(rule.Committed, facts.MarkOfKind(trace.LockGranted), "token %s still holds the lock",
+	switch g, cause := v.GrantOf(call.MatchKey), v.Event.Cause; {
+	case v.Server.Holds(call.MatchKey):
+		v.Fail(rule.Committed, facts.RefOfKind(trace.LockGranted), "token %s still holds the lock",
 			trace.NumberText(call.ID))
 	case call.Tainted:
 	case cause == trace.CauseExpired && g.Freed && g.Sends > 1:
 		// A client that sent only one release is exempt, because it cannot know that someone else freed the lock.
-		v.Fail(rule.Committed, facts.MarkOfKind(trace.LockFreed),
+		v.Fail(rule.Committed, facts.RefOfKind(trace.LockFreed),
 			"the lease did not expire: an earlier release from this client freed the lock")
 	case cause == trace.CauseResent && d.isUndisturbed(v, call) && !call.Repeated && !g.Orphaned && g.Sends == 1:
 		v.Fail(rule.Committed, call.Called, "no earlier release can have freed the lock: this one was sent once")

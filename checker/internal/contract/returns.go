@@ -23,7 +23,7 @@ func checkReturnsOnce(v *check.View) {
 	case isClose:
 		v.Count(rule.Closes)
 	case v.Call == nil:
-		v.Fail(rule.Returns, facts.MarkOfKind(trace.OutcomeReached),
+		v.Fail(rule.Returns, facts.RefOfKind(trace.OutcomeReached),
 			"the call already returned or was never made")
 	}
 }
@@ -95,9 +95,9 @@ func checkCallReacts(v *check.View, call *facts.Call) {
 func failUnusedReply(v *check.View, call *facts.Call) {
 	broken := facts.MostSpecific(call.ReplyRules)
 	var special []string
-	if call.ReplyPlace > 1 {
+	if call.ReplyPosition > 1 {
 		broken = rule.Match
-		special = append(special, fmt.Sprintf("was frame %d of a batch that arrived together", call.ReplyPlace))
+		special = append(special, fmt.Sprintf("was frame %d of a batch that arrived together", call.ReplyPosition))
 	}
 	if call.ReplyRules.Has(rule.Busy) {
 		broken = rule.Busy // The client may be waiting to retry, regardless of the reply's position.

@@ -61,7 +61,7 @@ func checkNotSent(v *check.View) {
 	} else if call.Lost && !call.Release {
 		broken = rule.EndsSent
 	}
-	v.FailAll(broken, rule.NotSent.Set()|doubtRules(call), facts.MarkOfKind(trace.FrameSent),
+	v.FailAll(broken, rule.NotSent.Set()|doubtRules(call), facts.RefOfKind(trace.FrameSent),
 		"the transport accepted at least one byte of its request")
 }
 
@@ -109,7 +109,7 @@ func checkMaybeSent(v *check.View) {
 func checkNoResend(v *check.View) {
 	e, call := v.Event, v.Call
 	if v.ReusesID(e) {
-		v.Fail(rule.Match, facts.MarkOfKind(trace.FrameSent), "a request with this ID still awaits its reply")
+		v.Fail(rule.Match, facts.RefOfKind(trace.FrameSent), "a request with this ID still awaits its reply")
 	}
 	if e.Frame != wire.OpAcquire {
 		return
@@ -118,9 +118,9 @@ func checkNoResend(v *check.View) {
 	case call != nil && call.Reply.Frame == wire.OpBusy:
 		v.FailAll(rule.Busy, rule.NoResend.Set(), call.Reply, "the client retried after %v", call.Reply)
 	case owner.Sent:
-		v.Fail(rule.NoResend, facts.MarkOfKind(trace.FrameSent), "an acquire with this owner was already sent")
+		v.Fail(rule.NoResend, facts.RefOfKind(trace.FrameSent), "an acquire with this owner was already sent")
 	case call != nil && call.MayBeSent():
-		v.Fail(rule.NoResend, facts.MarkOfKind(trace.FrameWritten),
+		v.Fail(rule.NoResend, facts.RefOfKind(trace.FrameWritten),
 			"an earlier request for this call may have reached the server")
 	case call != nil && call.Stage == facts.Answered:
 		v.Fail(rule.NoResend, call.Reply, "this call had already failed with %v", call.Reply)
@@ -144,7 +144,7 @@ type returnedAcquire struct {
 }
 
 type withdrawal struct {
-	facts.Name
+	facts.MatchKey
 	cancelled bool `state:"report"`
 }
 
@@ -168,36 +168,36 @@ func (k *unwritten) observe(v *check.View) {
 func (k *unwritten) recordReturn(v *check.View) {
 	switch call := v.Call; {
 	case !call.Release && call.Stage == facts.Queued && (!call.Sent || call.Tainted):
-		tag := facts.Name{Key: call.Key, ID: uint64(facts.CeilSeconds(call.Lease))}
+		tag := facts.MatchKey{Key: call.Key, ID: uint64(facts.CeilSeconds(call.Lease))}
 		a := k.acquires.Add(tag)
 		a.mayAppear = a.mayAppear || call.Tainted || v.Event.Outcome.InDoubt() || hasResult(v)
 		a.cancelled = call.Cancelled
 	case call.Stage == facts.Writing && claimsNotSent(v) && !call.Tainted && !call.Repeated && !v.IsShared(call):
-		k.withdrawn = append(k.withdrawn, withdrawal{call.Name, call.Cancelled})
+		k.withdrawn = append(k.withdrawn, withdrawal{call.MatchKey, call.Cancelled})
 	}
 }
 
 // checkAcquireWithoutCall checks an acquire frame that the simulator could not attribute to an open call.
 func (k *unwritten) checkAcquireWithoutCall(v *check.View) {
 	e := v.Event
-	returned := k.acquires.Find(facts.Name{Key: int32(e.Key), ID: uint64(facts.Millis(e.Lease))})
+	returned := k.acquires.Find(facts.MatchKey{Key: int32(e.Key), ID: uint64(facts.Millis(e.Lease))})
 	switch owner, _ := v.OwnerOf(e.Owner.N); {
 	case owner.Sent: // Already reported by checkNoResend.
 	case returned == nil:
 		failUnknownAcquire(v)
 	case !returned.mayAppear:
-		k.withdrawn = append(k.withdrawn, withdrawal{facts.NameOf(e), returned.cancelled})
+		k.withdrawn = append(k.withdrawn, withdrawal{facts.MatchKeyOf(e), returned.cancelled})
 	}
 }
 
 // checkWithdrawn reports a withdrawn request if the current event shows that it was sent.
 func (k *unwritten) checkWithdrawn(v *check.View) {
-	w := facts.First(k.withdrawn, func(w *withdrawal) bool { return w.Name == v.Request.Name })
+	w := facts.First(k.withdrawn, func(w *withdrawal) bool { return w.MatchKey == v.Request.MatchKey })
 	if w == nil {
 		return
 	}
 	if v.Event.Kind != trace.FrameUnsent {
-		v.FailAll(rule.NotSent, cancelIf(w.cancelled), facts.MarkOfKind(trace.OutcomeReached),
+		v.FailAll(rule.NotSent, cancelIf(w.cancelled), facts.RefOfKind(trace.OutcomeReached),
 			"the caller was already told that this request was not sent")
 	}
 	k.withdrawn = facts.Remove(k.withdrawn, w)
@@ -211,10 +211,10 @@ func (k *unwritten) copyFrom(src *unwritten) {
 func (k *unwritten) encode(e *facts.Encoder) {
 	e.Uints(uint64(len(k.acquires)), uint64(len(k.withdrawn)))
 	for _, a := range k.acquires {
-		e.Name(a.Name)
+		e.MatchKey(a.MatchKey)
 		e.Flags(a.Value.mayAppear)
 	}
 	for _, w := range k.withdrawn {
-		e.Name(w.Name)
+		e.MatchKey(w.MatchKey)
 	}
 }

@@ -46,13 +46,13 @@ func checkShutDown(v *check.View) {
 // checkNoDialAfterClose forbids a dial once Close has returned.
 func checkNoDialAfterClose(v *check.View) {
 	if isShutDown(v) {
-		failShutDown(v, facts.MarkOf(v.Event), "the client is still dialing")
+		failShutDown(v, facts.RefTo(v.Event), "the client is still dialing")
 	}
 }
 
 // failShutDown reports a call or connection that outlived Close. left is the event that started the call or connection,
 // and what is the description for the report.
-func failShutDown(v *check.View, left facts.Mark, what string) {
+func failShutDown(v *check.View, left facts.EventRef, what string) {
 	v.Omit(rule.Closes, v.EventOf(&v.Shutdown.Call), left, "Close has returned, but %s", what)
 }
 

@@ -12,19 +12,19 @@ const (
 // A Moment is a point in time on each scale of a client's [Clock]. The zero Moment is in the distant past, so unset
 // values need no special handling.
 type Moment struct {
-	Step    int64      `state:"neutral: an order that matters after the step is encoded"`
-	Reading trace.Time `state:"unused: delays of a client"`
-	Running trace.Time
-	Free    trace.Time `state:"unused: slack"`
+	Step      int64      `state:"neutral: an order that matters after the step is encoded"`
+	Reading   trace.Time `state:"unused: delays of a client"`
+	Running   trace.Time
+	Unblocked trace.Time `state:"unused: slack"`
 }
 
 // Never is a moment later than the end of any run.
-var Never = Moment{Step: int64(forever), Reading: 2 * forever, Running: 2 * forever, Free: 2 * forever}
+var Never = Moment{Step: int64(forever), Reading: 2 * forever, Running: 2 * forever, Unblocked: 2 * forever}
 
 // Later returns the field-by-field maximum of a and b.
 func Later(a, b Moment) Moment {
 	return Moment{
-		max(a.Step, b.Step), max(a.Reading, b.Reading), max(a.Running, b.Running), max(a.Free, b.Free),
+		max(a.Step, b.Step), max(a.Reading, b.Reading), max(a.Running, b.Running), max(a.Unblocked, b.Unblocked),
 	}
 }
 
@@ -52,10 +52,10 @@ type Clock struct {
 	Highest trace.Time // the highest reading so far, which a client may use to keep its clock monotonic
 	Running trace.Time
 
-	free    trace.Time `state:"unused: slack"`
-	slack   trace.Time
-	wake    trace.Time // the reading at which the client asked to be woken
-	resumes trace.Time // the reading at which a preempted client thread resumes
+	unblocked trace.Time `state:"unused: slack"`
+	slack     trace.Time
+	wake      trace.Time // the reading at which the client asked to be woken
+	resumes   trace.Time // the reading at which a preempted client thread resumes
 
 	delay     trace.Time `state:"unused: slack"` // total of recent delays; a gap longer than the slack resets it
 	delayedAt trace.Time `state:"unused: slack"` // the running time of the latest delay
@@ -65,7 +65,7 @@ type Clock struct {
 
 // newClock returns a clock that starts long after the zero Moment.
 func newClock(slack trace.Time) Clock {
-	return Clock{Step: 1, Running: forever / 4, free: forever / 4, slack: slack}
+	return Clock{Step: 1, Running: forever / 4, unblocked: forever / 4, slack: slack}
 }
 
 // advance sets the clock to a new reading and returns the elapsed running time.
@@ -81,11 +81,11 @@ func (c *Client) advance(reading trace.Time) (slept trace.Time) {
 	switch {
 	case !c.HasSlack():
 	case !c.IsWriting():
-		c.free += slept
-	case c.free == c.blockedAt:
+		c.unblocked += slept
+	case c.unblocked == c.blockedAt:
 		c.blocked += passed
 	default:
-		c.blocked, c.blockedAt = passed, c.free
+		c.blocked, c.blockedAt = passed, c.unblocked
 	}
 
 	// A clock may start at any value, so the jump to its first reading does not count as a delay.
@@ -112,7 +112,7 @@ func (c *Clock) RecentDelay() trace.Time {
 }
 
 // Now returns the current moment.
-func (c *Clock) Now() Moment { return Moment{c.Step, c.Reading, c.Running, c.free} }
+func (c *Clock) Now() Moment { return Moment{c.Step, c.Reading, c.Running, c.unblocked} }
 
 // timerStart returns the moment at which the client may have started timing the current dial, write or request. A
 // thread can start a timer and then be held up, or leave its bytes buffered behind a blocked write, so the reading is
@@ -121,7 +121,7 @@ func (c *Clock) timerStart() Moment {
 	m := c.Now()
 	if c.HasSlack() {
 		m.Reading -= c.RecentDelay()
-		if c.free-c.blockedAt <= c.slack {
+		if c.unblocked-c.blockedAt <= c.slack {
 			m.Reading -= c.blocked
 		}
 	}
@@ -157,7 +157,7 @@ func (c *Clock) HasPassed(m Moment, span trace.Time) bool {
 // Two inputs race if neither precedes the other.
 func (c *Clock) Precedes(a, b Moment) bool {
 	if c.HasSlack() {
-		return a.Free+c.slack+Resolution < b.Free
+		return a.Unblocked+c.slack+Resolution < b.Unblocked
 	}
 	return a.Step < b.Step
 }

@@ -47,7 +47,7 @@ type Server interface {
 	// Leader returns the current leader, or trace.None.
 	Leader() int16
 	// Holds reports whether a release with the given key and token would free a lock.
-	Holds(release Name) bool
+	Holds(release MatchKey) bool
 }
 
 // A Client holds the facts about one client since it last started. Calls, connections and requests are discarded when
@@ -75,7 +75,7 @@ type Client struct {
 	grants    Table[Grant]     // every grant the client may know about, by key and token
 	unmatched []unmatchedReply `state:"unused: slack"`
 	words     []byte           `state:"report"` // backing storage for Conn.fatalWord
-	tries     []try            `state:"report"` // recently closed or lost connections, oldest first
+	attempts  []attempt        `state:"report"` // recently closed or lost connections, oldest first
 
 	// Input is the last frame read in this step, or the read itself if it has not completed a frame. It is empty in
 	// steps without a read.
@@ -94,8 +94,8 @@ type Client struct {
 
 // Health tracks how long the leader has been reachable, regardless of the state of other nodes.
 type Health struct {
-	Since  Moment // start of the healthy period; Never during a fault burst or without a leader
-	Posing uint8  // bitmask of broken nodes that still pass the leader check
+	Since        Moment // start of the healthy period; Never during a fault burst or without a leader
+	FalseLeaders uint8  // bitmask of broken nodes that still pass the leader check
 
 	faulty    bool       // a fault burst is in progress
 	changedAt trace.Time // when Since was last reset, on the simulator's clock
@@ -105,29 +105,29 @@ type Health struct {
 type Shutdown struct {
 	Called, Returned bool
 
-	Call       Mark `state:"report"`
+	Call       EventRef `state:"report"`
 	CalledAt   Moment
 	ReturnedAt Moment `state:"unused: slack"`
 }
 
 // A MatchKey holds the fields that pair a reply with its request (rule match). A grant is identified by the MatchKey of
 // the release that would free it.
-type Name struct {
+type MatchKey struct {
 	ID      uint64 // the owner of an acquire, or the token of a release
 	Key     int32  // negative if no caller uses the key; see keyOf
 	Release bool
 }
 
 // MatchKeyOf returns the match key of the request or reply in e.
-func NameOf(e *trace.Event) Name {
+func MatchKeyOf(e *trace.Event) MatchKey {
 	if e.Frame == wire.OpRelease || e.Frame == wire.OpReleased || e.Frame == wire.OpNotFound {
 		return ReleaseOf(e)
 	}
-	return Name{ID: e.Owner.N, Key: keyOf(e)}
+	return MatchKey{ID: e.Owner.N, Key: keyOf(e)}
 }
 
 // ReleaseOf returns the match key for a release of e's key and token.
-func ReleaseOf(e *trace.Event) Name { return Name{ID: e.Token, Key: keyOf(e), Release: true} }
+func ReleaseOf(e *trace.Event) MatchKey { return MatchKey{ID: e.Token, Key: keyOf(e), Release: true} }
 
 // keyOf returns a number that identifies the lock key in e's frame. Workload keys map to their index, the leader check
 // key maps to trace.None (-1), and any other key hashes to -2 or less.
@@ -139,11 +139,11 @@ func keyOf(e *trace.Event) int32 {
 }
 
 // IsLeaderCheck reports whether n identifies a leader check.
-func (n Name) IsLeaderCheck() bool { return n.Key == trace.None }
+func (n MatchKey) IsLeaderCheck() bool { return n.Key == trace.None }
 
 // A Call is an acquire or a release that has not returned.
 type Call struct {
-	Name     // for an acquire, ID is set when the request is written
+	MatchKey // for an acquire, ID is set when the request is written
 	Op       trace.OpID
 	Stage    Stage
 	Wait     trace.Time // the wait the caller requested
@@ -160,7 +160,7 @@ type Call struct {
 	Conn     trace.ConnID
 	WireWait trace.Time
 	ReplyDue Moment
-	Tries    uint8 // number of requests written, excluding any known to be unsent
+	Attempts uint8 // number of requests written, excluding any known to be unsent
 
 	Sent       bool // the transport accepted a byte of a request, so the server may have executed it
 	SentBefore bool `state:"unused: wire 0.4"` // a request before the latest one may have been sent
@@ -173,18 +173,18 @@ type Call struct {
 	overlaps bool // this release ran concurrently with another release of the same grant
 
 	// These fields describe the reply to the latest request, if one was delivered.
-	Reply      Mark     `state:"neutral: its frame and token are encoded"`
-	ReplyRules rule.Set // the rules that require the call to use the reply
-	ReplyPlace int      `state:"report"` // see Input.Position
-	AfterFatal bool     // the reply followed a fatal frame, so the client may not have read it
-	ReadEarly  bool     `state:"unused: drivers"` // the process read the reply before its send returned
-	forged     bool     // the reply arrived on a connection that carried a forged reply
+	Reply         EventRef `state:"neutral: its frame and token are encoded"`
+	ReplyRules    rule.Set // the rules that require the call to use the reply
+	ReplyPosition int      `state:"report"` // see Input.Position
+	AfterFatal    bool     // the reply followed a fatal frame, so the client may not have read it
+	ReadEarly     bool     `state:"unused: drivers"` // the process read the reply before its send returned
+	forged        bool     // the reply arrived on a connection that carried a forged reply
 
 	Rejections uint8 `state:"unused: wire 0.4"` // consecutive rejections retried without a pause
 
-	Called Mark `state:"report"`
-	Cancel Mark `state:"report"`
-	Ended  Mark `state:"report"` // the event that ended the call's connection
+	Called EventRef `state:"report"`
+	Cancel EventRef `state:"report"`
+	Ended  EventRef `state:"report"` // the event that ended the call's connection
 }
 
 // A Stage describes the progress of a call's latest request.
@@ -210,7 +210,9 @@ func (call *Call) NeedsRequest() bool { return call.Stage == Queued && (call.Rel
 func (call *Call) MayBeSent() bool { return call.Sent || call.Stage == Writing }
 
 // GrantKey returns the match key for a grant of call's lock with the given token.
-func (call *Call) GrantName(token uint64) Name { return Name{ID: token, Key: call.Key, Release: true} }
+func (call *Call) GrantKey(token uint64) MatchKey {
+	return MatchKey{ID: token, Key: call.Key, Release: true}
+}
 
 // A Conn tracks a connection from the time it is dialed until it ends.
 type Conn struct {
@@ -233,9 +235,9 @@ type Conn struct {
 	WriteAt  Moment // when the latest write began
 	HeardAt  Moment // when the node last answered a request or a leader check
 
-	Dial     Mark `state:"report"`
-	Write    Mark `state:"derived: the write"` // the start of the latest write
-	MidFrame bool `state:"report"`             // the latest write ends partway through a frame
+	Dial     EventRef `state:"report"`
+	Write    EventRef `state:"derived: the write"` // the start of the latest write
+	MidFrame bool     `state:"report"`             // the latest write ends partway through a frame
 
 	accepted   uint64 `state:"report"` // total bytes the transport accepted in completed writes
 	acceptedIn int64  `state:"report"` // the simulator step in which a write last completed
@@ -243,14 +245,14 @@ type Conn struct {
 	unparsed   int    `state:"report"` // bytes received since the last complete frame
 
 	// The connection's first fatal frame, the rule that makes it fatal, and its arrival time.
-	Fatal     Mark `state:"neutral: its presence is encoded"`
+	Fatal     EventRef `state:"neutral: its presence is encoded"`
 	FatalRule rule.Invariant
 	FatalAt   Moment `state:"unused: slack"`
 	fatalWord [2]int `state:"report"` // the bounds of the frame's Word in Client.words
 
 	// BadFrame is the malformed frame or unknown error received on the connection, if any. Later bytes are not parsed
 	// into trace events.
-	BadFrame Mark `state:"unused: runs that go on after a violation"`
+	BadFrame EventRef `state:"unused: runs that go on after a violation"`
 }
 
 // SawFatal reports whether conn has delivered a fatal frame.
@@ -261,14 +263,14 @@ func (conn *Conn) IsUsable() bool { return !conn.Down && !conn.Torn && !conn.Saw
 
 // A Request is a written frame that has no reply yet.
 type Request struct {
-	Name
+	MatchKey
 	Conn      trace.ConnID
 	Wait      trace.Time // the wait encoded in the frame
 	Lease     trace.Time `state:"unused: MaxHeld"`
 	WrittenAt Moment
 	Sent      bool
-	Abandoned bool // no call is waiting for the reply: the callers returned, or there never were any
-	Frame     Mark `state:"report"`
+	Abandoned bool     // no call is waiting for the reply: the callers returned, or there never were any
+	Frame     EventRef `state:"report"`
 
 	wireID uint64 `state:"unused: wire 0.4"`
 }
@@ -307,10 +309,10 @@ func (g Grant) IsInUse() bool { return g.Held && !g.ReleaseCalled }
 // An Input is the frame or read that the client is handling in the current step. If the client misbehaves, the input
 // determines which frame and rule the report cites.
 type Input struct {
-	Mark
+	EventRef
 	Rules    rule.Set // the rules that specify how to handle the frame
 	Answered bool     // the frame is a reply that matches a request
-	Place    int      // 1-based position among the frames completed by the same read
+	Position int      // 1-based position among the frames completed by the same read
 }
 
 // FindCall returns the open call with the given ID, or nil.
@@ -332,14 +334,14 @@ func (c *Client) FindConn(id trace.ConnID) *Conn {
 }
 
 // FindRequest returns the oldest request on conn with the given match key, or nil.
-func (c *Client) FindRequest(conn trace.ConnID, name Name) *Request {
-	return First(c.Requests, func(req *Request) bool { return req.Name == name && req.Conn == conn })
+func (c *Client) FindRequest(conn trace.ConnID, match MatchKey) *Request {
+	return First(c.Requests, func(req *Request) bool { return req.MatchKey == match && req.Conn == conn })
 }
 
 // IsInFlight reports whether a request with the given match key is awaiting a reply on a live connection.
-func (c *Client) IsInFlight(name Name) bool {
+func (c *Client) IsInFlight(match MatchKey) bool {
 	return First(c.Requests, func(req *Request) bool {
-		return req.Name == name && !c.FindConn(req.Conn).Down
+		return req.MatchKey == match && !c.FindConn(req.Conn).Down
 	}) != nil
 }
 
@@ -355,14 +357,14 @@ func (c *Client) IsWriting() bool {
 
 // OwnerOf returns the record for an owner ID and reports whether the client ever wrote that ID.
 func (c *Client) OwnerOf(id uint64) (_ Owner, written bool) {
-	if owner := c.owners.Find(Name{ID: id}); owner != nil {
+	if owner := c.owners.Find(MatchKey{ID: id}); owner != nil {
 		return *owner, true
 	}
 	return Owner{}, false
 }
 
 // GrantOf returns the record for a grant, or the zero Grant if the client cannot have seen it.
-func (c *Client) GrantOf(release Name) Grant {
+func (c *Client) GrantOf(release MatchKey) Grant {
 	if g := c.grants.Find(release); g != nil {
 		return *g
 	}
@@ -375,7 +377,7 @@ func (c *Client) WasDelivered(token uint64) bool { return c.keysWith(token) > 0 
 // keysWith returns the number of keys for which the client received the given token. The count exceeds 1 only if a node
 // is faulty.
 func (c *Client) keysWith(token uint64) (count int) {
-	first := c.grants.search(Name{ID: token, Key: math.MinInt32})
+	first := c.grants.search(MatchKey{ID: token, Key: math.MinInt32})
 	for i := first; i < len(c.grants) && c.grants[i].ID == token; i++ {
 		if c.grants[i].Value.Delivered {
 			count++
@@ -388,7 +390,7 @@ func (c *Client) keysWith(token uint64) (count int) {
 // second caller's, a cancelled one, or one the client started itself. These releases all produce identical frames, so
 // the trace does not show which request belongs to call.
 func (c *Client) IsShared(call *Call) bool {
-	return call.Release && (call.overlaps || c.GrantOf(call.Name).Orphaned)
+	return call.Release && (call.overlaps || c.GrantOf(call.MatchKey).Orphaned)
 }
 
 // MayHaveUnparsedReply reports whether call's reply may have arrived after a [Conn.BadFrame], in bytes that the trace
@@ -404,7 +406,7 @@ func (c *Client) MayHaveUnparsedReply(call *Call) bool {
 
 // MayBeForged reports whether call's reply, or the grant it releases, may be forged.
 func (c *Client) MayBeForged(call *Call) bool {
-	if call.forged || call.Release && c.GrantOf(call.Name).Forged {
+	if call.forged || call.Release && c.GrantOf(call.MatchKey).Forged {
 		return true
 	}
 	// The trace does not show which reply a tainted call used, so assume the worst if there is any unmatched reply or

@@ -7,8 +7,8 @@ import (
 
 // An Orphan is a grant that reaches the client but is never returned to a caller.
 type Orphan struct {
-	Name     // identifies the grant by key and token
-	Delivery Mark
+	MatchKey // identifies the grant by key and token
+	Delivery EventRef
 
 	// Late is true if the grant answers a request whose caller already gave up. Otherwise the grant matches no request,
 	// or its call ignored it.
@@ -52,7 +52,7 @@ func (c *Client) unclaimedGrant(e *trace.Event) (_ Orphan, ok bool) {
 	unheld := ownOwner && e.Key != trace.None && !c.WasDelivered(e.Token)
 	safe := unheld && !c.Conn.SawFatal() && !c.Conn.Tainted
 	return Orphan{
-		Name: ReleaseOf(e), Delivery: MarkOf(e), Late: late, Safe: safe, Old: e.Token <= c.HighestToken,
+		MatchKey: ReleaseOf(e), Delivery: RefTo(e), Late: late, Safe: safe, Old: e.Token <= c.HighestToken,
 		Matched: late && safe,
 	}, true
 }
@@ -60,13 +60,13 @@ func (c *Client) unclaimedGrant(e *trace.Event) (_ Orphan, ok bool) {
 // isCopyOfCallersGrant reports whether the client must recognize the unmatched grant in e as a duplicate of a caller's
 // grant.
 func (c *Client) isCopyOfCallersGrant(e *trace.Event) bool {
-	name := ReleaseOf(e)
-	if g := c.GrantOf(name); !g.Claimed || g.ReleaseCalled || g.Orphaned {
+	match := ReleaseOf(e)
+	if g := c.GrantOf(match); !g.Claimed || g.ReleaseCalled || g.Orphaned {
 		return false
 	}
 	// A client with slack may read its connections in any order, so it may see the duplicate before the original.
 	mayBeUnread := func(call *Call) bool {
-		return !call.Release && call.GrantName(call.Reply.Token) == name && call.Conn != e.Conn
+		return !call.Release && call.GrantKey(call.Reply.Token) == match && call.Conn != e.Conn
 	}
 	return !c.HasSlack() || First(c.Calls, mayBeUnread) == nil
 }
@@ -78,13 +78,13 @@ func (c *Client) ignoredGrant(e *trace.Event) (_ Orphan, ok bool) {
 	if call.Reply.Frame != wire.OpGranted {
 		return Orphan{}, false
 	}
-	name := call.GrantName(call.Reply.Token)
-	g := c.GrantOf(name)
+	match := call.GrantKey(call.Reply.Token)
+	g := c.GrantOf(match)
 	unheld := !call.Tainted && !g.Written && !g.Held
-	unique := !call.forged && !g.Forged && c.keysWith(name.ID) == 1
+	unique := !call.forged && !g.Forged && c.keysWith(match.ID) == 1
 	conn := c.FindConn(call.Conn)
 	return Orphan{
-		Name: name, Delivery: call.Reply, Safe: unheld && e.Outcome == trace.Declined,
+		MatchKey: match, Delivery: call.Reply, Safe: unheld && e.Outcome == trace.Declined,
 		Matched: unheld && unique && conn != nil && conn.IsUsable(),
 	}, true
 }
@@ -126,9 +126,9 @@ func (c *Client) recordUnparsed(e *trace.Event) {
 			continue
 		}
 		owner, _ := c.OwnerOf(req.ID)
-		name := Name{ID: owner.Token, Key: req.Key, Release: true}
-		if owner.Token != 0 && !c.GrantOf(name).Claimed {
-			c.grants.Add(name).Orphaned = true
+		match := MatchKey{ID: owner.Token, Key: req.Key, Release: true}
+		if owner.Token != 0 && !c.GrantOf(match).Claimed {
+			c.grants.Add(match).Orphaned = true
 		}
 	}
 }

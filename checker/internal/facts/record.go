@@ -43,9 +43,9 @@ func (c *Client) Begin(e *trace.Event) (timePassed bool) {
 		}
 		c.Request = c.answeredBy(e)
 	case trace.FrameSent, trace.FrameUnsent:
-		name := NameOf(e)
+		match := MatchKeyOf(e)
 		c.Request = First(c.Requests, func(req *Request) bool {
-			return !req.Sent && req.Name == name && req.Conn == e.Conn
+			return !req.Sent && req.MatchKey == match && req.Conn == e.Conn
 		})
 	}
 	return slept > 0
@@ -57,7 +57,7 @@ func (c *Client) EndRun() {
 	c.Step++
 	c.Highest += forever
 	c.Running += forever
-	c.free += forever
+	c.unblocked += forever
 }
 
 // answeredBy returns the request that the frame in e answers, or nil.
@@ -68,7 +68,7 @@ func (c *Client) answeredBy(e *trace.Event) *Request {
 	case isByID(e):
 		return c.requestWithID(e)
 	case IsResult(e.Frame):
-		return c.FindRequest(e.Conn, NameOf(e))
+		return c.FindRequest(e.Conn, MatchKeyOf(e))
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func (c *Client) RecordEnvironment(e *trace.Event) {
 	h := &c.Health
 	switch {
 	case e.Kind == trace.LockGranted && e.Owner.Client == c.Index:
-		if owner := c.owners.Find(Name{ID: e.Owner.N}); owner != nil {
+		if owner := c.owners.Find(MatchKey{ID: e.Owner.N}); owner != nil {
 			owner.Token = e.Token
 		}
 	case e.Kind == trace.LockFreed && e.Released:
@@ -102,8 +102,8 @@ func (c *Client) RecordEnvironment(e *trace.Event) {
 		fallthrough
 	case e.Kind == trace.LeaderChanged, e.Fault == fault.NoConnection: // The refused dial may have been to the leader.
 		h.Since, h.changedAt = Never, e.At
-	case e.Fault != fault.None && e.Fault.Row().Poses:
-		h.Posing |= 1 << e.Node
+	case e.Fault != fault.None && e.Fault.Row().PassesLeaderCheck:
+		h.FalseLeaders |= 1 << e.Node
 	}
 }
 
@@ -123,12 +123,12 @@ func (c *Client) Record(e *trace.Event) {
 	case trace.StepEnded:
 		c.Step++
 		c.wake = e.Timer
-		c.Input.Kind, c.Input.Conn, c.Input.Answered, c.Input.Place = trace.Nothing, 0, false, 0
+		c.Input.Kind, c.Input.Conn, c.Input.Answered, c.Input.Position = trace.Nothing, 0, false, 0
 		c.forgetUnmatched()
 	case trace.AcquireCalled, trace.ReleaseCalled:
 		c.recordCall(e)
 	case trace.CloseCalled:
-		c.Shutdown = Shutdown{Called: true, Call: MarkOf(e), CalledAt: c.Now()}
+		c.Shutdown = Shutdown{Called: true, Call: RefTo(e), CalledAt: c.Now()}
 	case trace.CancelCalled:
 		if c.Call != nil && !c.Call.Cancelled {
 			c.recordCancel(e, c.Call)
@@ -160,7 +160,7 @@ func (c *Client) recordOnConn(e *trace.Event, conn *Conn) {
 	case trace.WriteStarted:
 		conn.Writing = true
 		conn.WriteAt = c.timerStart()
-		conn.Write = MarkOf(e)
+		conn.Write = RefTo(e)
 		conn.MidFrame = len(e.Word) > 0 // Word holds the write's trailing partial frame, if any.
 	case trace.FrameSent, trace.FrameUnsent:
 		if c.Request != nil { // Skip frames that are not requests or were already answered.
@@ -177,7 +177,7 @@ func (c *Client) recordOnConn(e *trace.Event, conn *Conn) {
 	case trace.FaultInjected:
 		conn.Torn = conn.Torn || c.Tears(e)
 	case trace.BytesReceived:
-		c.Input = Input{Mark: MarkOf(e), Rules: rule.Fatal.Set()} // Rule fatal defines which bytes are valid.
+		c.Input = Input{EventRef: RefTo(e), Rules: rule.Fatal.Set()} // Rule fatal defines which bytes are valid.
 		c.recordUnparsed(e)
 		conn.unparsed += len(e.Data)
 	case trace.ReplyRead:
@@ -218,9 +218,9 @@ func (c *Client) Tears(e *trace.Event) bool {
 func (c *Client) recordCall(e *trace.Event) {
 	i := c.searchCall(e.Op)
 	c.Calls = slices.Insert(c.Calls, i, Call{
-		Name: Name{Key: int32(e.Key)}, Op: e.Op,
+		MatchKey: MatchKey{Key: int32(e.Key)}, Op: e.Op,
 		Wait: Millis(e.Wait), Lease: Millis(e.Lease), Recovery: e.Recovery,
-		Start: c.Now(), ChangedAt: c.Now(), Deadline: Never, ReplyDue: Never, Called: MarkOf(e),
+		Start: c.Now(), ChangedAt: c.Now(), Deadline: Never, ReplyDue: Never, Called: RefTo(e),
 	})
 
 	call := &c.Calls[i]
@@ -236,9 +236,9 @@ func (c *Client) recordCall(e *trace.Event) {
 }
 
 // recordRelease records that call releases the given grant.
-func (c *Client) recordRelease(call *Call, name Name) {
-	call.Name = name
-	g := c.grants.Add(name)
+func (c *Client) recordRelease(call *Call, match MatchKey) {
+	call.MatchKey = match
+	g := c.grants.Add(match)
 	isFirst := !g.ReleaseCalled
 	g.ReleaseCalled = true
 	if isFirst && !g.Orphaned {
@@ -248,14 +248,14 @@ func (c *Client) recordRelease(call *Call, name Name) {
 	call.Repeated = !isFirst
 	call.overlaps = g.detached
 	for i := range c.Calls {
-		if other := &c.Calls[i]; other.Name == name && other != call {
+		if other := &c.Calls[i]; other.MatchKey == match && other != call {
 			other.Repeated, other.overlaps, call.overlaps = true, true, true
 		}
 	}
 
 	// The client may merge the call into an in-flight release of the same grant.
 	for i := range c.Requests {
-		if req := &c.Requests[i]; req.Name == name && !(req.Sent && c.FindConn(req.Conn).Down) {
+		if req := &c.Requests[i]; req.MatchKey == match && !(req.Sent && c.FindConn(req.Conn).Down) {
 			call.overlaps = true
 			c.attach(call, req)
 		}
@@ -265,9 +265,9 @@ func (c *Client) recordRelease(call *Call, name Name) {
 func (c *Client) recordCancel(e *trace.Event, call *Call) {
 	call.Cancelled = true
 	call.CancelledAt = c.Now()
-	call.Cancel = MarkOf(e)
+	call.Cancel = RefTo(e)
 	if call.Release {
-		c.grants.Find(call.Name).detached = true
+		c.grants.Find(call.MatchKey).detached = true
 	}
 }
 
@@ -285,20 +285,20 @@ func (c *Client) recordReturn(e *trace.Event) {
 		c.taintConn(s.reply.Conn)
 	}
 	if o, ok := c.OrphanOf(e); ok {
-		c.grants.Add(o.Name).Orphaned = true
+		c.grants.Add(o.MatchKey).Orphaned = true
 	}
 	if e.Outcome == trace.Granted {
-		c.grants.Add(call.GrantName(e.Token)).Held = true
+		c.grants.Add(call.GrantKey(e.Token)).Held = true
 	}
 
-	conn, name, leavesRequest := call.Conn, call.Name, call.WaitsOn(call.Conn)
+	conn, match, leavesRequest := call.Conn, call.MatchKey, call.WaitsOn(call.Conn)
 	c.Calls = Remove(c.Calls, call)
-	waitsToo := func(other *Call) bool { return other.Name == name && other.WaitsOn(conn) }
+	waitsToo := func(other *Call) bool { return other.MatchKey == match && other.WaitsOn(conn) }
 	if !leavesRequest || First(c.Calls, waitsToo) != nil {
 		return
 	}
 	for i := range c.Requests {
-		if req := &c.Requests[i]; req.Name == name && req.Conn == conn {
+		if req := &c.Requests[i]; req.MatchKey == match && req.Conn == conn {
 			req.Abandoned = true
 		}
 	}
@@ -309,7 +309,7 @@ func (c *Client) recordDial(e *trace.Event) {
 	if First(c.Conns, (*Conn).SawFatal) == nil {
 		c.words = c.words[:0]
 	}
-	c.Conns = append(c.Conns, Conn{ID: e.Conn, Node: e.Node, DialedAt: c.timerStart(), Dial: MarkOf(e)})
+	c.Conns = append(c.Conns, Conn{ID: e.Conn, Node: e.Node, DialedAt: c.timerStart(), Dial: RefTo(e)})
 	if c.MostConns == 0 {
 		c.FirstDialAt = c.Now()
 	}
@@ -329,8 +329,8 @@ func (c *Client) UsableConns() (count int) {
 // recordRequest records the acquire or release request written in e.
 func (c *Client) recordRequest(e *trace.Event, conn *Conn) {
 	c.Requests = append(c.Requests, Request{
-		Name: NameOf(e), Conn: conn.ID, Wait: Millis(e.Wait), Lease: Millis(e.Lease), WrittenAt: c.timerStart(),
-		Abandoned: true, Frame: MarkOf(e), wireID: e.ID,
+		MatchKey: MatchKeyOf(e), Conn: conn.ID, Wait: Millis(e.Wait), Lease: Millis(e.Lease), WrittenAt: c.timerStart(),
+		Abandoned: true, Frame: RefTo(e), wireID: e.ID,
 	})
 	req := &c.Requests[len(c.Requests)-1]
 	c.recordUnmatchedClaimed(req)
@@ -347,7 +347,7 @@ func (c *Client) recordRequest(e *trace.Event, conn *Conn) {
 	case req.Release:
 		c.recordReleaseWritten(req)
 	default:
-		owner := c.owners.Add(Name{ID: req.ID})
+		owner := c.owners.Add(MatchKey{ID: req.ID})
 		owner.conn = conn.ID
 		if !owner.Sent {
 			// No earlier frame with this owner has reached the server, so the lease cannot have begun before now.
@@ -363,13 +363,13 @@ func (c *Client) recordRequest(e *trace.Event, conn *Conn) {
 // recordReleaseWritten attaches req to every open Release call for its grant, because the frame does not identify the
 // caller.
 func (c *Client) recordReleaseWritten(req *Request) {
-	g := c.grants.Find(req.Name)
+	g := c.grants.Find(req.MatchKey)
 	if g == nil {
 		return
 	}
 	g.Written = true
 	for i := range c.Calls {
-		if call := &c.Calls[i]; call.Name == req.Name {
+		if call := &c.Calls[i]; call.MatchKey == req.MatchKey {
 			// If the call already has a request in flight, req may belong to another release.
 			call.overlaps = call.overlaps || call.Stage != Queued && !call.Lost
 			c.attach(call, req)
@@ -381,13 +381,13 @@ func (c *Client) recordReleaseWritten(req *Request) {
 func (c *Client) attach(call *Call, req *Request) {
 	call.Rejections = c.RejectionsInARow(call)
 	call.SentBefore = call.MayBeSent()
-	call.Tries++
-	call.Name = req.Name
+	call.Attempts++
+	call.MatchKey = req.MatchKey
 	call.Conn = req.Conn
 	call.WireWait = req.Wait
 	call.ReplyDue = req.WrittenAt.Add(req.Wait)
 	call.Lost, call.AfterFatal = false, false
-	call.Reply = Mark{}
+	call.Reply = EventRef{}
 	call.Tainted = call.Tainted || c.FindConn(req.Conn).Tainted
 	req.Abandoned = false
 	if req.Sent {
@@ -406,7 +406,7 @@ func (c *Client) setStage(call *Call, s Stage) {
 // recordFrameEnd records whether a request was sent. When a write ends, the trace contains a FrameSent or FrameUnsent
 // event for each of its frames.
 func (c *Client) recordFrameEnd(e *trace.Event, conn *Conn) {
-	name, sent := c.Request.Name, e.Kind == trace.FrameSent
+	match, sent := c.Request.MatchKey, e.Kind == trace.FrameSent
 	if sent {
 		c.recordSent(c.Request)
 	} else {
@@ -415,9 +415,9 @@ func (c *Client) recordFrameEnd(e *trace.Event, conn *Conn) {
 
 	for i := range c.Calls {
 		switch call := &c.Calls[i]; {
-		case call.Name != name || !call.WaitsOn(conn.ID):
+		case call.MatchKey != match || !call.WaitsOn(conn.ID):
 		case !sent:
-			call.Tries--
+			call.Attempts--
 			c.setStage(call, Queued)
 		case conn.Down:
 			call.Sent, call.Lost = true, true
@@ -433,22 +433,22 @@ func (c *Client) recordFrameEnd(e *trace.Event, conn *Conn) {
 func (c *Client) recordSent(req *Request) {
 	req.Sent = true
 	if !req.Release {
-		c.owners.Find(Name{ID: req.ID}).Sent = true
-	} else if g := c.grants.Find(req.Name); g != nil {
+		c.owners.Find(MatchKey{ID: req.ID}).Sent = true
+	} else if g := c.grants.Find(req.MatchKey); g != nil {
 		g.Sends = min(g.Sends+1, 2)
 	}
 }
 
 // recordFrame records a complete frame received on conn.
 func (c *Client) recordFrame(e *trace.Event, conn *Conn) {
-	c.Input.Place++
+	c.Input.Position++
 	if e.Frame == wire.OpKeepAlive && c.Input.Kind == trace.ReplyRead {
 		return // Keep-alives need no reaction, so the previous frame remains the current input.
 	}
-	c.Input = Input{Mark: MarkOf(e), Rules: ruleFor(e).Set(), Answered: c.Request != nil, Place: c.Input.Place}
+	c.Input = Input{EventRef: RefTo(e), Rules: ruleFor(e).Set(), Answered: c.Request != nil, Position: c.Input.Position}
 	c.recordUnparsed(e)
 	if o, ok := c.OrphanOf(e); ok {
-		c.grants.Add(o.Name).Orphaned = true
+		c.grants.Add(o.MatchKey).Orphaned = true
 	}
 	if IsResult(e.Frame) && (c.Request != nil || !isByID(e)) {
 		c.recordGrantReply(e, conn)
@@ -490,13 +490,13 @@ func (c *Client) recordFatal(e *trace.Event, conn *Conn) {
 		c.recordUnmatched(e)
 	}
 	if ruleFor(e) == rule.Fatal && !unmatched {
-		conn.BadFrame = c.Input.Mark
+		conn.BadFrame = c.Input.EventRef
 	}
 	if conn.SawFatal() {
 		return
 	}
 
-	conn.Fatal, conn.FatalRule, conn.FatalAt = c.Input.Mark, ruleFor(e), c.Now()
+	conn.Fatal, conn.FatalRule, conn.FatalAt = c.Input.EventRef, ruleFor(e), c.Now()
 	if unmatched {
 		conn.FatalRule = rule.Unmatched
 	}
@@ -533,14 +533,14 @@ func (c *Client) recordAnswer(e *trace.Event, conn *Conn, req *Request) {
 		c.HighestToken = max(c.HighestToken, e.Token)
 	}
 
-	name := req.Name
+	match := req.MatchKey
 	c.Requests = Remove(c.Requests, req)
 	for i := range c.Calls {
 		call := &c.Calls[i]
-		if call.Name != name || !call.WaitsOn(conn.ID) {
+		if call.MatchKey != match || !call.WaitsOn(conn.ID) {
 			continue
 		}
-		call.Reply, call.ReplyRules, call.ReplyPlace = c.Input.Mark, rules, c.Input.Place
+		call.Reply, call.ReplyRules, call.ReplyPosition = c.Input.EventRef, rules, c.Input.Position
 		call.Sent = true
 		call.AfterFatal = conn.SawFatal()
 		call.forged = conn.forged
@@ -604,7 +604,7 @@ func (c *Client) recordDown(e *trace.Event, conn *Conn) {
 	if conn.Down {
 		return
 	}
-	c.recordTry(e, conn)
+	c.recordAttempt(e, conn)
 	conn.Down = true
 	for i := range c.Calls {
 		switch call := &c.Calls[i]; {
@@ -623,7 +623,7 @@ func (c *Client) recordEnd(e *trace.Event, conn *Conn) {
 	id := conn.ID
 	for i := range c.Calls {
 		if call := &c.Calls[i]; call.Conn == id {
-			call.Ended = MarkOf(e)
+			call.Ended = RefTo(e)
 		}
 	}
 	c.EndedAt = c.Now()

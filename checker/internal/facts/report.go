@@ -12,10 +12,10 @@ import (
 // produces states what the trace shows and never speculates about why.
 
 // maxAttempts is the number of past connections remembered for each client.
-const triesMax = 64
+const maxAttempts = 64
 
 // An attempt records the outcome of one dial.
-type try struct {
+type attempt struct {
 	conn     trace.ConnID
 	dialedAt trace.Time // on the simulator's clock, like downAt
 	downAt   trace.Time // Never while the connection is up
@@ -60,8 +60,8 @@ var milestoneTexts = [...]string{
 }
 
 // attemptOf summarizes conn's progress so far.
-func (c *Client) tryOf(conn *Conn) try {
-	t := try{
+func (c *Client) attemptOf(conn *Conn) attempt {
+	t := attempt{
 		conn: conn.ID, dialedAt: conn.Dial.at, downAt: trace.Never, fate: fate{node: conn.Node},
 		cutReply: conn.unparsed > 0 && !conn.SawFatal(), cutWrite: conn.MidFrame || conn.Writing || conn.short,
 	}
@@ -87,13 +87,13 @@ func (c *Client) tryOf(conn *Conn) try {
 }
 
 // recordAttempt adds conn, which goes down in e, to the list of past connections.
-func (c *Client) recordTry(e *trace.Event, conn *Conn) {
-	t := c.tryOf(conn)
+func (c *Client) recordAttempt(e *trace.Event, conn *Conn) {
+	t := c.attemptOf(conn)
 	t.end, t.downAt = e.Kind, e.At
-	if len(c.tries) == triesMax {
-		c.tries = slices.Delete(c.tries, 0, 1)
+	if len(c.attempts) == maxAttempts {
+		c.attempts = slices.Delete(c.attempts, 0, 1)
 	}
-	c.tries = append(c.tries, t)
+	c.attempts = append(c.attempts, t)
 }
 
 // String describes how the attempt ended, or its progress if the connection is still up.
@@ -138,29 +138,29 @@ func (f fate) String() string {
 // e is the current event, or nil. If e closes or ends a connection, that connection is reported as down.
 func (c *Client) DescribeDials(e *trace.Event) []string {
 	leader, since := c.Server.Leader(), c.Health.changedAt
-	if len(c.tries) == triesMax { // Older attempts may have been discarded.
-		since = max(since, c.tries[0].dialedAt)
+	if len(c.attempts) == maxAttempts { // Older attempts may have been discarded.
+		since = max(since, c.attempts[0].dialedAt)
 	}
-	tries := c.triesSince(since, e)
+	attempts := c.attemptsSince(since, e)
 
 	heading := fmt.Sprintf("node %d is the leader", leader)
 	if leader == trace.None {
 		heading = "there is no leader"
 	}
 	heading += fmt.Sprintf("; client %d's connections since %s s:", c.Index, trace.Seconds(since))
-	lines := append([]string{heading}, c.describeTries(tries)...)
+	lines := append([]string{heading}, c.describeAttempts(attempts)...)
 
 	// The client may have permanently given up on the current leader, or on all nodes, before the reported period.
 	// Include the older connections that could have caused it to give up.
-	toLeader := func(t try) bool { return t.node == leader }
-	earlier := []*try{c.latestTry(func(t try) bool { return t.code != "" })}
+	toLeader := func(t attempt) bool { return t.node == leader }
+	earlier := []*attempt{c.latestAttempt(func(t attempt) bool { return t.code != "" })}
 	switch {
-	case len(tries) == 0:
+	case len(attempts) == 0:
 		lines = append(lines, "  none")
-		earlier = append(earlier, c.latestTry(func(try) bool { return true }))
-	case leader != trace.None && !slices.ContainsFunc(tries, toLeader):
+		earlier = append(earlier, c.latestAttempt(func(attempt) bool { return true }))
+	case leader != trace.None && !slices.ContainsFunc(attempts, toLeader):
 		lines = append(lines, "  none to "+c.targetText(leader))
-		earlier = append(earlier, c.latestTry(toLeader))
+		earlier = append(earlier, c.latestAttempt(toLeader))
 	}
 	for _, t := range slices.Compact(earlier) {
 		if t != nil && t.downAt < since {
@@ -169,8 +169,8 @@ func (c *Client) DescribeDials(e *trace.Event) []string {
 		}
 	}
 
-	leftEarly := func(t try) bool { return toLeader(t) && t.end == trace.ConnClosed && t.reached == opened }
-	if slices.ContainsFunc(tries, leftEarly) {
+	leftEarly := func(t attempt) bool { return toLeader(t) && t.end == trace.ConnClosed && t.reached == opened }
+	if slices.ContainsFunc(attempts, leftEarly) {
 		lines = append(lines, fmt.Sprintf("the client must tolerate a leader that takes up to %s to send its "+
 			"challenge (the slow-leader bound)", trace.Span(c.Traits.SlowLeader)))
 	}
@@ -178,41 +178,41 @@ func (c *Client) DescribeDials(e *trace.Event) []string {
 }
 
 // latestAttempt returns the most recent finished attempt that satisfies matches, or nil.
-func (c *Client) latestTry(matches func(try) bool) *try {
-	for i, t := range slices.Backward(c.tries) {
+func (c *Client) latestAttempt(matches func(attempt) bool) *attempt {
+	for i, t := range slices.Backward(c.attempts) {
 		if matches(t) {
-			return &c.tries[i]
+			return &c.attempts[i]
 		}
 	}
 	return nil
 }
 
 // attemptsSince returns the attempts that ended at or after since, plus the connections that are still up.
-func (c *Client) triesSince(since trace.Time, e *trace.Event) []try {
-	tries := slices.DeleteFunc(slices.Clone(c.tries), func(t try) bool { return t.downAt < since })
+func (c *Client) attemptsSince(since trace.Time, e *trace.Event) []attempt {
+	attempts := slices.DeleteFunc(slices.Clone(c.attempts), func(t attempt) bool { return t.downAt < since })
 	for i := range c.Conns {
 		conn := &c.Conns[i]
 		if conn.Down {
 			continue
 		}
-		t := c.tryOf(conn)
+		t := c.attemptOf(conn)
 		if e != nil && e.Conn == conn.ID && c.GoesDown(e) {
 			t.end, t.downAt = e.Kind, e.At
 		}
-		tries = append(tries, t)
+		attempts = append(attempts, t)
 	}
-	return tries
+	return attempts
 }
 
 // describeAttempts groups attempts by fate and returns one line per group, sorted by node.
-func (c *Client) describeTries(tries []try) (lines []string) {
+func (c *Client) describeAttempts(attempts []attempt) (lines []string) {
 	type group struct {
 		fate
 		count   int
 		longest trace.Time
 	}
 	var groups []group
-	for _, t := range tries {
+	for _, t := range attempts {
 		i := slices.IndexFunc(groups, func(g group) bool { return g.fate == t.fate })
 		if i < 0 {
 			i = len(groups)
@@ -286,20 +286,20 @@ func (c *Client) DescribeCutOff(id trace.ConnID) (lines []string) {
 	if conn := c.FindConn(id); conn == nil || !conn.Open || conn.Greeted {
 		return nil
 	}
-	describe := func(t *try, what string) {
+	describe := func(t *attempt, what string) {
 		if t != nil && t.conn != id {
 			lines = append(lines, fmt.Sprintf("earlier, at %s s, %s went down in the middle of %s",
 				trace.Seconds(t.downAt), ConnText(t.conn), what))
 		}
 	}
-	describe(c.latestTry(func(t try) bool { return t.cutReply }), "a frame from the node")
-	describe(c.latestTry(func(t try) bool { return t.cutWrite }), "a write")
+	describe(c.latestAttempt(func(t attempt) bool { return t.cutReply }), "a frame from the node")
+	describe(c.latestAttempt(func(t attempt) bool { return t.cutWrite }), "a write")
 	return lines
 }
 
 // LastAdmitted returns the most recent past connection that received a reply, or 0 if none is on record.
 func (c *Client) LastAdmitted() trace.ConnID {
-	if t := c.latestTry(func(t try) bool { return t.reached >= admitted }); t != nil {
+	if t := c.latestAttempt(func(t attempt) bool { return t.reached >= admitted }); t != nil {
 		return t.conn
 	}
 	return 0

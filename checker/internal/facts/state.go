@@ -19,7 +19,7 @@ func (c *Client) CopyFrom(src *Client) {
 	c.owners = append(old.owners[:0], src.owners...)
 	c.grants = append(old.grants[:0], src.grants...)
 	c.unmatched = append(old.unmatched[:0], src.unmatched...)
-	c.tries = append(old.tries[:0], src.tries...)
+	c.attempts = append(old.attempts[:0], src.attempts...)
 	c.words = append(old.words[:0], src.words...)
 }
 
@@ -56,7 +56,7 @@ func (e *Encoder) Facts() {
 	}
 	for i := range e.Requests {
 		req := &e.Requests[i]
-		e.Name(req.Name)
+		e.MatchKey(req.MatchKey)
 		e.ConnID(req.Conn)
 		e.Flags(req.Sent, req.Abandoned)
 		if conn := e.FindConn(req.Conn); conn != nil && !conn.Down {
@@ -65,23 +65,23 @@ func (e *Encoder) Facts() {
 		}
 	}
 	for _, o := range e.owners {
-		e.Name(o.Name)
+		e.MatchKey(o.MatchKey)
 		e.Uints(o.Value.Token)
 		e.Flags(o.Value.Sent)
 	}
 	for i := range e.grants {
 		g := &e.grants[i].Value
-		e.Name(e.grants[i].Name)
+		e.MatchKey(e.grants[i].MatchKey)
 		e.Flags(g.Delivered, g.Claimed, g.Held, g.Orphaned, g.ReleaseCalled, g.Written, g.Released, g.NotFound)
 		e.Flags(g.Forged, g.detached)
 	}
 }
 
 func (e *Encoder) call(call *Call) {
-	e.Name(call.Name)
+	e.MatchKey(call.MatchKey)
 	e.ConnID(call.Conn)
 	e.Uints(uint64(call.Op), uint64(call.Stage), uint64(call.Wait), uint64(call.Lease), uint64(call.Recovery),
-		uint64(call.WireWait), uint64(call.Tries), uint64(call.ReplyRules),
+		uint64(call.WireWait), uint64(call.Attempts), uint64(call.ReplyRules),
 		uint64(call.Reply.Frame), call.Reply.Token)
 	e.Flags(call.Sent, call.Lost, call.Cancelled, call.Repeated, call.overlaps, call.Tainted)
 	e.Flags(call.AfterFatal, call.forged, e.Shutdown.Called && e.Precedes(e.Shutdown.CalledAt, call.Start))
@@ -134,7 +134,7 @@ func (e *Encoder) ConnID(id trace.ConnID) {
 }
 
 // MatchKey encodes n.
-func (e *Encoder) Name(n Name) {
+func (e *Encoder) MatchKey(n MatchKey) {
 	e.Flags(n.Release)
 	e.Uints(n.ID, uint64(n.Key))
 }

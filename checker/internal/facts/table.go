@@ -11,16 +11,16 @@ type Table[V any] []Entry[V]
 
 // An Entry is a row of a Table.
 type Entry[V any] struct {
-	Name
+	MatchKey
 	Value V
 }
 
 // search returns the index of key in the table, or the index where it would be inserted.
-func (t Table[V]) search(what Name) int {
+func (t Table[V]) search(key MatchKey) int {
 	low, high := 0, len(t)
 	for low < high {
 		middle := (low + high) / 2
-		if e := &t[middle]; e.ID < what.ID || e.ID == what.ID && e.Key < what.Key {
+		if e := &t[middle]; e.ID < key.ID || e.ID == key.ID && e.Key < key.Key {
 			low = middle + 1
 		} else {
 			high = middle
@@ -30,25 +30,25 @@ func (t Table[V]) search(what Name) int {
 }
 
 // Find returns a pointer to the value for key, or nil. The pointer is valid until the next Add or Delete.
-func (t Table[V]) Find(what Name) *V {
-	if i := t.search(what); i < len(t) && t[i].Name == what {
+func (t Table[V]) Find(key MatchKey) *V {
+	if i := t.search(key); i < len(t) && t[i].MatchKey == key {
 		return &t[i].Value
 	}
 	return nil
 }
 
 // Add is like Find, but inserts a zero value if key is missing.
-func (t *Table[V]) Add(what Name) *V {
-	i := t.search(what)
-	if i == len(*t) || (*t)[i].Name != what {
-		*t = slices.Insert(*t, i, Entry[V]{Name: what})
+func (t *Table[V]) Add(key MatchKey) *V {
+	i := t.search(key)
+	if i == len(*t) || (*t)[i].MatchKey != key {
+		*t = slices.Insert(*t, i, Entry[V]{MatchKey: key})
 	}
 	return &(*t)[i].Value
 }
 
 // Delete removes the entry for key, if any.
-func (t *Table[V]) Delete(what Name) {
-	if i := t.search(what); i < len(*t) && (*t)[i].Name == what {
+func (t *Table[V]) Delete(key MatchKey) {
+	if i := t.search(key); i < len(*t) && (*t)[i].MatchKey == key {
 		*t = slices.Delete(*t, i, i+1)
 	}
 }
@@ -64,9 +64,9 @@ func Remove[E any](list []E, element *E) []E {
 
 // First returns a pointer to the first matching element of list, or nil. Unlike slices.IndexFunc, it does not copy the
 // elements.
-func First[E any](list []E, fits func(*E) bool) *E {
+func First[E any](list []E, matches func(*E) bool) *E {
 	for i := range list {
-		if fits(&list[i]) {
+		if matches(&list[i]) {
 			return &list[i]
 		}
 	}

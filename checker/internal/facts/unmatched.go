@@ -12,8 +12,8 @@ import (
 // expect the connection to close, while the client sees nothing wrong. To avoid a false alarm, the connection is
 // tainted as soon as the trace reveals such a match, or immediately if a match would leave no evidence.
 type unmatchedReply struct {
-	Name
-	reply Mark
+	MatchKey
+	reply EventRef
 }
 
 // recordUnmatched records the unmatched reply in e.
@@ -21,13 +21,13 @@ func (c *Client) recordUnmatched(e *trace.Event) {
 	if !c.HasSlack() || isByID(e) {
 		return
 	}
-	name := NameOf(e)
-	c.unmatched = append(c.unmatched, unmatchedReply{Name: name, reply: MarkOf(e)})
+	match := MatchKeyOf(e)
+	c.unmatched = append(c.unmatched, unmatchedReply{MatchKey: match, reply: RefTo(e)})
 
 	// The client may mistake this reply for the result of a background release it has not written yet. It would then
 	// skip the write, and since no caller is waiting, the trace would show no sign of the match.
-	g := c.GrantOf(name)
-	if name.Release && (g.Orphaned || g.ReleaseCalled && !g.Released && !g.NotFound) {
+	g := c.GrantOf(match)
+	if match.Release && (g.Orphaned || g.ReleaseCalled && !g.Released && !g.NotFound) {
 		c.taintConn(e.Conn)
 	}
 }
@@ -47,13 +47,13 @@ func (c *Client) unmatchedFor(e *trace.Event) *unmatchedReply {
 		}
 		// An acquire's owner ID is unknown until its request is written, so any unused ID could match.
 		_, ownerUsed := c.OwnerOf(s.ID)
-		return s.Name == call.Name || !call.Release && call.Conn == 0 && s.Key == call.Key && !ownerUsed
+		return s.MatchKey == call.MatchKey || !call.Release && call.Conn == 0 && s.Key == call.Key && !ownerUsed
 	})
 }
 
 // recordUnmatchedClaimed taints req's connection if a reply matching req arrived on it before req was written.
 func (c *Client) recordUnmatchedClaimed(req *Request) {
-	claimed := func(s *unmatchedReply) bool { return s.Name == req.Name && s.reply.Conn == req.Conn }
+	claimed := func(s *unmatchedReply) bool { return s.MatchKey == req.MatchKey && s.reply.Conn == req.Conn }
 	if First(c.unmatched, claimed) != nil {
 		c.taintConn(req.Conn)
 	}

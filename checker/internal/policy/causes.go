@@ -17,7 +17,7 @@ import (
 func checkFailure(v View, k *Checks) {
 	e, call := v.Event, v.Call
 	v.Exercise(rule.Causes)
-	if !k.room.mayBeFull(call) {
+	if !k.capacity.mayBeFull(call) {
 		v.Exercise(rule.OwnCapacity)
 	}
 	if e.Cause == trace.CauseDeadline {
@@ -27,7 +27,7 @@ func checkFailure(v View, k *Checks) {
 		return
 	}
 	switch {
-	case e.Cause == trace.CauseFull && !k.room.mayBeFull(call):
+	case e.Cause == trace.CauseFull && !k.capacity.mayBeFull(call):
 		v.FailAll(rule.OwnCapacity, rule.Causes.Set(), call.Called, "the core has capacity for the call")
 	case e.Cause == trace.CauseDeadline && !mayHaveTimedOut(v, call):
 		v.FailAll(rule.Causes, rule.Deadline.Set(), call.Called,
@@ -41,7 +41,7 @@ func checkFailure(v View, k *Checks) {
 			trace.Span(v.Highest-call.Start.Reading), trace.Span(searchLimit(v, call, call.Wait)),
 			k.refusals.count(), v.Nodes)
 	default:
-		v.Fail(rule.Causes, facts.MarkOfKind(trace.FrameWritten),
+		v.Fail(rule.Causes, facts.RefOfKind(trace.FrameWritten),
 			"the call was not cancelled, its connection is up, and its reply is not overdue")
 	}
 	if e.Cause == trace.CauseRefused && k.refusals.count() == 0 {
@@ -53,7 +53,7 @@ func checkFailure(v View, k *Checks) {
 func mayFail(v View, k *Checks) bool {
 	call := v.Call
 	switch conn := v.FindConn(call.Conn); {
-	case call.Cancelled, isEndedByClose(v, call), mayHaveTimedOut(v, call), k.room.mayBeFull(call):
+	case call.Cancelled, isEndedByClose(v, call), mayHaveTimedOut(v, call), k.capacity.mayBeFull(call):
 		return true
 	case call.Stage == facts.Answered:
 		unread := call.Reply.Step < v.Event.Step || call.AfterFatal // A release can outlive an unread reply.
@@ -146,8 +146,8 @@ func checkClose(v View, k *Checks) {
 
 	const note = "nothing on it has failed, been cancelled, or exceeded a connection time limit"
 	if v.Input.Conn == conn.ID {
-		v.Fail(rule.Causes, v.Input.Mark, "%v does not justify closing the connection, and %s",
-			v.Input.Mark, note)
+		v.Fail(rule.Causes, v.Input.EventRef, "%v does not justify closing the connection, and %s",
+			v.Input.EventRef, note)
 		return
 	}
 	user := facts.First(v.Calls, func(call *facts.Call) bool { return call.NeedsRequest() || call.WaitsOn(conn.ID) })

@@ -65,15 +65,15 @@ func checkHeartbeat(v View, conn *facts.Conn) {
 	}
 	oldest := facts.First(v.Requests, func(req *facts.Request) bool { return req.Conn == conn.ID && !req.Release })
 	if oldest != nil && v.HasPassed(oldest.WrittenAt, silence) {
-		v.Omit(rule.Heartbeat, v.EventOf(&oldest.Frame), facts.MarkOfKind(trace.ReplyRead),
+		v.Omit(rule.Heartbeat, v.EventOf(&oldest.Frame), facts.RefOfKind(trace.ReplyRead),
 			"its connection delivered no reply for %s, but the core sent no leader check", trace.Span(silence))
 	}
 }
 
 // failKept reports that the core kept a connection open past a time limit. start is the event that began the dial,
 // write or request, and what is its description for the report.
-func failKept(v View, i rule.Invariant, start *facts.Mark, what string, limit trace.Time) {
-	v.Omit(i, v.EventOf(start), facts.MarkOfKind(trace.DialStarted),
+func failKept(v View, i rule.Invariant, start *facts.EventRef, what string, limit trace.Time) {
+	v.Omit(i, v.EventOf(start), facts.RefOfKind(trace.DialStarted),
 		"%s took longer than %s, but the core did not close the connection", what, trace.Span(limit))
 }
 

@@ -19,8 +19,8 @@ import (
 type hint struct {
 	given, revoked bool
 	node           int16
-	addr           int        `state:"report"` // index of the hinted address in Config.Addrs
-	frame          facts.Mark `state:"report"` // the frame that gave or revoked the hint
+	addr           int            `state:"report"` // index of the hinted address in Config.Addrs
+	frame          facts.EventRef `state:"report"` // the frame that gave or revoked the hint
 
 	named    uint8 // bitmask of hinted nodes, including hints the core may not have read
 	followed bool  // the latest dial may have followed a hint
@@ -63,14 +63,14 @@ func (k *hint) observeFrame(v View) {
 	case node == v.Conn.Node || !mustRead(v, v.Conn):
 		k.given, k.revoked = false, false
 	default:
-		k.given, k.revoked, k.node, k.frame = true, false, node, facts.MarkOf(e)
+		k.given, k.revoked, k.node, k.frame = true, false, node, facts.RefTo(e)
 		k.addr = v.AddrNamedBy(e)
 	}
 }
 
 func (k *hint) revoke(v View) {
 	if k.given && v.Conn.Proven && mustRead(v, v.Conn) {
-		k.revoked, k.frame = true, facts.MarkOf(v.Event)
+		k.revoked, k.frame = true, facts.RefTo(v.Event)
 	}
 	k.given = false
 }
@@ -116,15 +116,15 @@ func capsOf(o *demux.Options) (least, most trace.Time) {
 // backoff verifies that the core waits out its backoff after an error before dialing again.
 type backoff struct {
 	until facts.Moment
-	span  trace.Time `state:"report"`
-	error facts.Mark `state:"report"`
+	span  trace.Time     `state:"report"`
+	error facts.EventRef `state:"report"`
 }
 
 func (k *backoff) observe(v View) {
 	switch e := v.Event; {
 	case e.Kind == trace.ReplyRead && e.Frame == wire.OpError && mustRead(v, v.Conn):
 		span := shortest(v, baseOf(v, facts.ErrorCode(e)))
-		*k = backoff{until: v.Now().Add(span), span: span, error: facts.MarkOf(e)}
+		*k = backoff{until: v.Now().Add(span), span: span, error: facts.RefTo(e)}
 		if span > 0 {
 			v.Exercise(rule.Pacing)
 		}
@@ -177,7 +177,7 @@ func (k *pace) observe(v View, cause *closeCause) {
 		k.paidBy = max(k.paidBy, v.Highest) + every
 		if k.paidBy-v.Highest > dialBurst*every {
 			k.paidBy = 0
-			v.Fail(rule.Pacing, facts.MarkOfKind(trace.DialStarted),
+			v.Fail(rule.Pacing, facts.RefOfKind(trace.DialStarted),
 				"no node is serving the core, and it is %d dials ahead of the allowed rate of one per %s",
 				dialBurst, trace.Span(every))
 		}
@@ -200,7 +200,7 @@ func checkDials(v View, l *lane) {
 	}
 	for i := range v.Calls {
 		if call := &v.Calls[i]; call.NeedsRequest() && !call.Tainted && v.HasPassed(call.Start, longest) {
-			v.Omit(rule.Pacing, v.EventOf(&call.Called), facts.MarkOfKind(trace.DialStarted),
+			v.Omit(rule.Pacing, v.EventOf(&call.Called), facts.RefOfKind(trace.DialStarted),
 				"the core has no connection but did not dial within its longest backoff of %s", trace.Span(longest))
 		}
 	}
@@ -226,13 +226,13 @@ func encodeDials(e *facts.Encoder, o *demux.Options) {
 // search limits the number of consecutive connections to other nodes while the leader is reachable. The limit allows
 // one connection per address, one for each address's hint, and a few for nodes that worked earlier.
 type search struct {
-	tries int
-	since facts.Moment // the start of the healthy period
+	attempts int
+	since    facts.Moment // the start of the healthy period
 }
 
 func (k *search) observe(v View, cause *closeCause) {
 	e, conn := v.Event, v.Conn
-	if e.Kind == trace.FrameWritten && k.tries > 0 && v.Call != nil && conn.Node == v.Server.Leader() {
+	if e.Kind == trace.FrameWritten && k.attempts > 0 && v.Call != nil && conn.Node == v.Server.Leader() {
 		v.Exercise(rule.Proven)
 		*k = search{}
 	}
@@ -242,15 +242,15 @@ func (k *search) observe(v View, cause *closeCause) {
 	if conn.Node == v.Server.Leader() || k.since != v.Health.Since {
 		*k = search{since: v.Health.Since}
 	}
-	astray := conn.Node != v.Server.Leader() && conn.Node != trace.None && !conn.Tainted
-	if !astray || v.Health.Since == facts.Never || v.Shutdown.Called || isLeftByCaller(v, cause) {
+	toNonLeader := conn.Node != v.Server.Leader() && conn.Node != trace.None && !conn.Tainted
+	if !toNonLeader || v.Health.Since == facts.Never || v.Shutdown.Called || isLeftByCaller(v, cause) {
 		return
 	}
 
-	k.tries++
-	if k.tries > 2*len(v.View.Addrs)+4 {
+	k.attempts++
+	if k.attempts > 2*len(v.View.Addrs)+4 {
 		v.Fail(rule.Proven, conn.Dial,
-			"the leader is reachable, but the last %d connections all went to other nodes", k.tries)
+			"the leader is reachable, but the last %d connections all went to other nodes", k.attempts)
 		*k = search{}
 	}
 }

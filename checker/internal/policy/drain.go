@@ -102,7 +102,7 @@ func (k *drain) check(v View, l *lane) {
 		}
 	}
 	if conn := current(v); conn != nil && conn.SawFatal() && !conn.Tainted {
-		v.Omit(rule.ShutDown, v.FatalEvent(conn), facts.MarkOfKind(trace.ConnOpened),
+		v.Omit(rule.ShutDown, v.FatalEvent(conn), facts.RefOfKind(trace.ConnOpened),
 			"the core should have closed the connection, even during Close")
 	}
 	k.done = len(v.Calls) == 0 && len(l.orphans) == 0 && requestToDrain(v) == nil
@@ -132,7 +132,7 @@ func (k *drain) checkTimers(v View) {
 // checkEnded reports anything still open after draining should have finished. Close itself may block until the
 // transport has torn down every connection. conn is the current connection, or nil.
 func (k *drain) checkEnded(v View, conn *facts.Conn) {
-	fail := func(left facts.Mark, what string) {
+	fail := func(left facts.EventRef, what string) {
 		over := "Close's grace period of " + trace.Span(v.CloseGrace) + " has expired"
 		if k.done {
 			over = "Close has no release to wait for"

@@ -22,21 +22,21 @@ type lane struct {
 
 // An orphan is a grant that may be queued in the release lane.
 type orphan struct {
-	facts.Name
+	facts.MatchKey
 	required  bool // the orphan is definitely in the lane, so the core must release it
 	arrivedAt facts.Moment
-	delivery  facts.Mark `state:"report"`
-	settledIn int64      `state:"scratch"` // the current step if the release was just answered, otherwise 0
+	delivery  facts.EventRef `state:"report"`
+	settledIn int64          `state:"scratch"` // the current step if the release was just answered, otherwise 0
 }
 
-func (k *lane) find(name facts.Name) *orphan {
-	return facts.First(k.orphans, func(o *orphan) bool { return o.Name == name })
+func (k *lane) find(grant facts.MatchKey) *orphan {
+	return facts.First(k.orphans, func(o *orphan) bool { return o.MatchKey == grant })
 }
 
 // due returns an orphan whose release the core must write, or nil.
 func (k *lane) due(v View) *orphan {
 	return facts.First(k.orphans, func(o *orphan) bool {
-		return o.required && !v.MayHavePassed(o.arrivedAt, v.LaneTimeout) && !v.IsInFlight(o.Name)
+		return o.required && !v.MayHavePassed(o.arrivedAt, v.LaneTimeout) && !v.IsInFlight(o.MatchKey)
 	})
 }
 
@@ -62,7 +62,7 @@ func (k *lane) observe(v View) {
 	case e.Kind == trace.FrameWritten && !e.LeaderCheck && (e.Frame == wire.OpAcquire || e.Frame == wire.OpRelease):
 		k.checkWrite(v)
 	case mayMissInput(v):
-		k.excuseNewest(v)
+		k.exemptNewest(v)
 		for i := range k.orphans {
 			k.orphans[i].settledIn = 0
 		}
@@ -70,7 +70,7 @@ func (k *lane) observe(v View) {
 }
 
 // exemptNewest makes the release optional for orphans that arrived in the current step.
-func (k *lane) excuseNewest(v View) {
+func (k *lane) exemptNewest(v View) {
 	for i := range k.orphans {
 		o := &k.orphans[i]
 		o.required = o.required && o.arrivedAt.Step < v.Step
@@ -78,7 +78,7 @@ func (k *lane) excuseNewest(v View) {
 }
 
 func (k *lane) add(v View, arrived *facts.Orphan) {
-	if o := k.find(arrived.Name); o != nil {
+	if o := k.find(arrived.MatchKey); o != nil {
 		// This grant is a duplicate, but the core may treat it as a new orphan if the first copy was never queued or
 		// has expired.
 		if !o.required || v.MayHavePassed(o.arrivedAt, v.LaneTimeout) {
@@ -90,19 +90,19 @@ func (k *lane) add(v View, arrived *facts.Orphan) {
 	// recognized as an orphan after grants that arrived later, even though it may have beaten them to the last lane
 	// entry.
 	if len(k.orphans) >= v.MaxLane && v.Event.Kind == trace.OutcomeReached {
-		k.excuseNewest(v)
+		k.exemptNewest(v)
 	}
 	// The core keeps a request after its caller gives up, so it recognizes a late grant even if the token is old.
 	required := arrived.Safe && (arrived.Late || !arrived.Old) && len(k.orphans) < v.MaxLane && mustRead(v, v.Conn)
 	k.orphans = append(k.orphans, orphan{
-		Name: arrived.Name, required: required, arrivedAt: v.Now(), delivery: arrived.Delivery,
+		MatchKey: arrived.MatchKey, required: required, arrivedAt: v.Now(), delivery: arrived.Delivery,
 	})
 }
 
 // checkWrite verifies that the request being written does not overtake an orphan release, and that the number of orphan
 // releases in flight stays within the lane's capacity.
 func (k *lane) checkWrite(v View) {
-	own := k.find(facts.NameOf(v.Event))
+	own := k.find(facts.MatchKeyOf(v.Event))
 	if own == nil {
 		if o := k.due(v); o != nil {
 			v.Fail(rule.Order, o.delivery,
@@ -115,11 +115,11 @@ func (k *lane) checkWrite(v View) {
 	inFlight := 0
 	for i := range v.Requests {
 		req := &v.Requests[i]
-		if g := v.GrantOf(req.Name); req.Conn == v.Event.Conn && req.Release && g.Orphaned && !g.ReleaseCalled {
+		if g := v.GrantOf(req.MatchKey); req.Conn == v.Event.Conn && req.Release && g.Orphaned && !g.ReleaseCalled {
 			inFlight++
 		}
 	}
-	if inFlight >= v.MaxLane && !v.GrantOf(own.Name).ReleaseCalled && mustRead(v, v.Conn) {
+	if inFlight >= v.MaxLane && !v.GrantOf(own.MatchKey).ReleaseCalled && mustRead(v, v.Conn) {
 		v.Fail(rule.LaneEnd, own.delivery, "the release lane is already at its capacity of %d", v.MaxLane)
 	}
 }
@@ -139,7 +139,7 @@ func (k *lane) check(v View) {
 	// than the highest reading in the trace, so the core may not consider an orphan expired yet.
 	behind := v.Reading < v.Highest
 	k.orphans = slices.DeleteFunc(k.orphans, func(o orphan) bool {
-		pending := func(req *facts.Request) bool { return req.Name == o.Name }
+		pending := func(req *facts.Request) bool { return req.MatchKey == o.MatchKey }
 		hasLeft := o.settledIn != 0 || v.HasPassed(o.arrivedAt, v.LaneTimeout) && !behind || idle
 		return hasLeft && facts.First(v.Requests, pending) == nil
 	})
@@ -149,7 +149,7 @@ func (k *lane) check(v View) {
 }
 
 func (k *lane) omit(v View, o *orphan, note string) {
-	v.Omit(rule.LaneEnd, v.EventOf(&o.delivery), facts.MarkOfKind(trace.FrameWritten),
+	v.Omit(rule.LaneEnd, v.EventOf(&o.delivery), facts.RefOfKind(trace.FrameWritten),
 		"no caller received this grant, and %s", note)
 }
 
@@ -159,7 +159,7 @@ func (k *lane) encode(e *facts.Encoder, options *demux.Options) {
 	e.Uints(uint64(len(k.orphans)))
 	for i := range k.orphans {
 		o := &k.orphans[i]
-		e.Name(o.Name)
+		e.MatchKey(o.MatchKey)
 		e.Flags(o.required)
 		e.Timer(o.arrivedAt, options.LaneTimeout)
 	}

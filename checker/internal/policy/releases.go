@@ -12,62 +12,62 @@ import (
 // hasJoined reports whether call is a release that definitely shares its request with any other open releases of its
 // grant. Sharing is not guaranteed if the release lane may have its own request, or if the core may reject the call
 // because it is full or closed.
-func hasJoined(v View, call *facts.Call, r *room) bool {
-	return call.Release && !v.GrantOf(call.Name).Orphaned && !r.mayBeFull(call) && !v.Shutdown.Called
+func hasJoined(v View, call *facts.Call, r *capacity) bool {
+	return call.Release && !v.GrantOf(call.MatchKey).Orphaned && !r.mayBeFull(call) && !v.Shutdown.Called
 }
 
 // checkJoined verifies that a repeated release does not report NotSent if the request it joined was sent. Package
 // contract cannot check this, because other clients may send a separate request for each call.
-func checkJoined(v View, r *room) {
+func checkJoined(v View, r *capacity) {
 	call := v.Call
 	if !call.Repeated || !hasJoined(v, call, r) {
 		return
 	}
 	v.Exercise(rule.OneRelease)
 	if v.Event.Outcome == trace.NotSent && call.Sent {
-		v.Fail(rule.OneRelease, facts.MarkOfKind(trace.FrameSent),
+		v.Fail(rule.OneRelease, facts.RefOfKind(trace.FrameSent),
 			"the call shares its request with another release, and the transport accepted at least one byte of it")
 	}
 }
 
 // checkAttempts verifies the number of attempts the core reports for a release. It skips shared releases, whose count
 // may include attempts made before the call began.
-func checkTries(v View) {
+func checkAttempts(v View) {
 	e, call := v.Event, v.Call
-	if !call.Release || e.Tries == 0 || call.Tainted || v.IsShared(call) {
+	if !call.Release || e.Attempts == 0 || call.Tainted || v.IsShared(call) {
 		return
 	}
 	v.Exercise(rule.ResentN)
-	sent := facts.MarkOfKind(trace.FrameSent)
+	sent := facts.RefOfKind(trace.FrameSent)
 	switch resent := e.Cause == trace.CauseResent; {
-	case e.Tries != call.Tries:
-		v.Fail(rule.ResentN, sent, "the core reports %d attempts, but the trace shows %d", e.Tries, call.Tries)
-	case e.Outcome == trace.NotFound && resent != (call.Tries > 1):
+	case e.Attempts != call.Attempts:
+		v.Fail(rule.ResentN, sent, "the core reports %d attempts, but the trace shows %d", e.Attempts, call.Attempts)
+	case e.Outcome == trace.NotFound && resent != (call.Attempts > 1):
 		v.Fail(rule.ResentN, sent, "the release was sent %d times, and NotFound must be marked as resent "+
-			"if and only if it was sent more than once", call.Tries)
+			"if and only if it was sent more than once", call.Attempts)
 	}
 }
 
 // cancelledRelease verifies that a cancelled release returns in the same step, unless its request is being written. If
 // no other call is waiting for the request, the core must also close the connection.
 type cancelledRelease struct {
-	cancel facts.Mark   // the cancellation in this step, if any
-	op     trace.OpID   // the call that must return, or 0
-	conn   trace.ConnID // the connection to close, or 0
+	cancel facts.EventRef // the cancellation in this step, if any
+	op     trace.OpID     // the call that must return, or 0
+	conn   trace.ConnID   // the connection to close, or 0
 }
 
-func (k *cancelledRelease) observe(v View, r *room) {
+func (k *cancelledRelease) observe(v View, r *capacity) {
 	call := v.Call
 	if v.Event.Kind != trace.CancelCalled || call == nil || call.Tainted || !hasJoined(v, call, r) {
 		return
 	}
 	v.Exercise(rule.OneRelease)
-	k.cancel = facts.MarkOf(v.Event)
+	k.cancel = facts.RefTo(v.Event)
 	if call.Stage != facts.Writing && !awaitsWriteEnd(v, call) {
 		k.op = call.Op
 	}
 	joined := facts.First(v.Calls, func(other *facts.Call) bool {
-		return other != call && other.Name == call.Name
+		return other != call && other.MatchKey == call.MatchKey
 	})
 	if call.WaitsOn(call.Conn) && joined == nil {
 		k.conn = call.Conn
@@ -83,7 +83,7 @@ func (k *cancelledRelease) check(v View) {
 			"the %s should have returned immediately", v.CallText(call))
 	}
 	if conn := v.FindConn(k.conn); mustRead(v, conn) {
-		v.Omit(rule.OneRelease, v.EventOf(&k.cancel), facts.MarkOfKind(trace.FrameSent),
+		v.Omit(rule.OneRelease, v.EventOf(&k.cancel), facts.RefOfKind(trace.FrameSent),
 			"the cancelled call's request was written, but its connection stayed open")
 	}
 	*k = cancelledRelease{}

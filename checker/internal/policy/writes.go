@@ -31,7 +31,7 @@ func checkRequestsWritten(v View) {
 		if call.Conn != 0 {
 			note += "; the request was written before, without a result, on " + facts.ConnText(call.Conn)
 		}
-		v.Omit(rule.Order, v.EventOf(&call.Called), facts.MarkOfKind(trace.ReplyRead), "%s", v.WhyUnwritten(note))
+		v.Omit(rule.Order, v.EventOf(&call.Called), facts.RefOfKind(trace.ReplyRead), "%s", v.WhyUnwritten(note))
 	}
 }
 

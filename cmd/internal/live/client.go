@@ -40,7 +40,7 @@ type lockClient interface {
 type grant struct {
 	token   uint64
 	lease   time.Duration // lease reported by the client, or 0 if unknown
-	release func() (outcome model.Outcome, tries uint8)
+	release func() (outcome model.Outcome, attempts uint8)
 }
 
 type ownClient struct {
@@ -173,7 +173,7 @@ func (c driverClient) acquire(
 // Drivers do not report how many times they sent a release, so a not-found reply may mean that an earlier attempt
 // succeeded. release therefore assumes two attempts unless the driver reports that the lease expired. Resends can occur
 // even without injected faults, because leader changes and cancelled calls also close connections.
-func (c driverClient) release(op uint64) (outcome model.Outcome, tries uint8) {
+func (c driverClient) release(op uint64) (outcome model.Outcome, attempts uint8) {
 	r := c.driver.Release(op)
 	if r.Cause == trace.CauseExpired {
 		return history.OutcomeOf(r.Outcome), 1

@@ -163,9 +163,9 @@ func TestDriverClaimsAreRecorded(t *testing.T) {
 	for _, want := range []uint8{2, 1} {
 		_, g, err := c.acquire(t.Context(), "k", time.Second, time.Second)
 		require.NoError(t, err)
-		outcome, tries := g.release()
+		outcome, attempts := g.release()
 		require.Equal(t, model.NotFound, outcome)
-		require.Equal(t, want, tries)
+		require.Equal(t, want, attempts)
 	}
 }
 
@@ -181,8 +181,8 @@ func TestDriverThatFreesNothing(t *testing.T) {
 		require.NoError(t, err)
 		_, g, err := c.acquire(t.Context(), "k", time.Second, time.Second)
 		require.NoError(t, err)
-		_, tries := g.release()
-		require.EqualValues(t, 1, tries, word)
+		_, attempts := g.release()
+		require.EqualValues(t, 1, attempts, word)
 		require.NoError(t, c.close())
 	}
 }

@@ -62,15 +62,15 @@ func (n *faultyNetwork) observe(id grantID, release func() (model.Outcome, uint8
 	n.sends[id] = 0
 	n.mu.Unlock()
 
-	outcome, tries := release()
+	outcome, attempts := release()
 
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if outcome == model.NotFound && !n.opaque && n.sends[id] < 2 {
-		tries = 1
+		attempts = 1
 	}
 	delete(n.sends, id)
-	return outcome, tries
+	return outcome, attempts
 }
 
 // A countingConn counts the release requests written to it.

@@ -42,7 +42,7 @@ func TestResendsAreObserved(t *testing.T) {
 			"encrypted":        {[][]byte{make([]byte, 300)}, 2, 2},
 		} {
 			n := newFaultyNetwork(discard, w, clienttest.Faults{})
-			_, tries := n.observe(grantID{key: "k", token: 7}, func() (model.Outcome, uint8) {
+			_, attempts := n.observe(grantID{key: "k", token: 7}, func() (model.Outcome, uint8) {
 				for _, stream := range c.conns {
 					conn, err := n.dial(t.Context(), "node")
 					require.NoError(t, err)
@@ -53,7 +53,7 @@ func TestResendsAreObserved(t *testing.T) {
 				}
 				return model.NotFound, c.claimed
 			})
-			require.Equal(t, c.want, tries, "%s on wire %v", name, w)
+			require.Equal(t, c.want, attempts, "%s on wire %v", name, w)
 			require.Empty(t, n.sends)
 		}
 	}

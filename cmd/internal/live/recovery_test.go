@@ -83,7 +83,7 @@ func TestStuckClient(t *testing.T) {
 }
 
 func TestClientIsNotBlamed(t *testing.T) {
-	inBubble(t, "long back-off", 1, func(t *testing.T, _ *clienttest.Server, o Options) {
+	inBubble(t, "long backoff", 1, func(t *testing.T, _ *clienttest.Server, o Options) {
 		buggy := &buggyClient{acquires: model.NotSent}
 		time.AfterFunc(new(ownClient).longestTimeout(), func() { buggy.fixed.Store(true) })
 		r, err := recordWith(t.Context(), t, o, buggy)

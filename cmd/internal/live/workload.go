@@ -158,7 +158,7 @@ func drawSeconds(random *rand.Rand) time.Duration {
 
 func (w *workload) release(g *grant, process, key int32) {
 	op := model.Op{Kind: model.Release, Client: process, Key: key, Token: g.token, Call: w.stamp()}
-	op.Outcome, op.Tries = g.release()
+	op.Outcome, op.Attempts = g.release()
 	op.Return = w.stamp()
 	w.record(&op, nil)
 }

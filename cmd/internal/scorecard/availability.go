@@ -105,10 +105,10 @@ func (m mark) End() int { return m.X + m.Width }
 // panels describes the two halves of the chart.
 var panels = [...]struct {
 	title, format string
-	value         func(*bench.Figures) float64
+	value         func(*bench.Metrics) float64
 }{
-	{"acquires that got no lock (lower is better)", "%.1f%%", (*bench.Figures).NoLockPercent},
-	{"grants per second (higher is better)", "%.1f", (*bench.Figures).GrantsPerSecond},
+	{"acquires that got no lock (lower is better)", "%.1f%%", (*bench.Metrics).NoLockPercent},
+	{"grants per second (higher is better)", "%.1f", (*bench.Metrics).GrantsPerSecond},
 }
 
 // renderChart returns an SVG bar chart that compares the clients.
@@ -128,7 +128,7 @@ func renderChart(clients []benchmark) ([]byte, error) {
 		longest := largest(clients, panel.value)
 		for c, client := range clients {
 			for i, r := range client.Rows {
-				value := panel.value(&r.Figures)
+				value := panel.value(&r.Metrics)
 				label := fmt.Sprintf(panel.format, value)
 				if r.Hung > 0 {
 					label += fmt.Sprintf(", %d calls hang", r.Hung)
@@ -150,11 +150,11 @@ func renderChart(clients []benchmark) ([]byte, error) {
 }
 
 // largest returns the maximum of value over all clients and outages. The result is at least 1.
-func largest(clients []benchmark, value func(*bench.Figures) float64) float64 {
+func largest(clients []benchmark, value func(*bench.Metrics) float64) float64 {
 	found := 1.0
 	for _, client := range clients {
 		for _, r := range client.Rows {
-			found = max(found, value(&r.Figures))
+			found = max(found, value(&r.Metrics))
 		}
 	}
 	return found

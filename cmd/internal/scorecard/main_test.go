@@ -62,8 +62,8 @@ func TestDefectAndItsFix(t *testing.T) {
 
 // outage returns a row in which the given number of 1,000 acquires got no lock.
 func outage(name string, noLock, hung int, broken ...string) bench.Row {
-	figures := bench.Figures{Runs: 1, Acquires: 1000, Grants: 1000 - noLock, Hung: hung}
-	return bench.Row{Outage: name, Figures: figures, Broken: broken}
+	metrics := bench.Metrics{Runs: 1, Acquires: 1000, Grants: 1000 - noLock, Hung: hung}
+	return bench.Row{Outage: name, Metrics: metrics, Broken: broken}
 }
 
 var (

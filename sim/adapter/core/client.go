@@ -92,7 +92,7 @@ func checkComplete(e *adapter.Effect) *trace.Failure {
 	switch {
 	case e.Outcome == trace.Granted && e.Lease == 0:
 		return adapter.InterfaceViolation("the core returns a grant without its lease")
-	case (e.Outcome == trace.Released || e.Outcome == trace.NotFound) && e.Tries == 0:
+	case (e.Outcome == trace.Released || e.Outcome == trace.NotFound) && e.Attempts == 0:
 		return adapter.InterfaceViolation("the core returns the reply to a release without the number of tries")
 	}
 	return nil
@@ -139,10 +139,10 @@ func (c *Client) translate(buf []adapter.Effect, effects []demux.Effect) []adapt
 		if from.Resent {
 			to.Cause = trace.CauseResent
 		}
-		if from.Undone > 0 {
+		if from.Unreleased > 0 {
 			to.Cause = trace.CauseUnreleased
 		}
-		to.Tries = from.Tries
+		to.Attempts = from.Attempts
 		to.Lease = from.Lease
 		to.Addr = ""
 		if from.Kind == demux.EffectDial {

@@ -65,7 +65,7 @@ func (c *client) setupMessage(s *adapter.Setup) (message []byte, err error) {
 // Step implements [adapter.Client].
 func (c *client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
 	m := c.machine
-	m.scheduler.pass(max(0, min(now, c.Deadline())-c.origin-m.now))
+	m.scheduler.advance(max(0, min(now, c.Deadline())-c.origin-m.now))
 	m.now = max(m.now, now-c.origin) // the Go runtime needs a monotonic clock
 	m.skew += in.Jump
 	if !c.starting {

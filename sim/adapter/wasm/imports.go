@@ -29,7 +29,7 @@ const (
 )
 
 // A hostFunc is a host function that a guest can import. If results is empty, the value returned by call is ignored.
-type imported struct {
+type hostFunc struct {
 	name            string
 	params, results types
 	call            func(m *machine, args []uint64) uint64
@@ -40,20 +40,20 @@ type types = []api.ValueType
 const i32, i64 = api.ValueTypeI32, api.ValueTypeI64
 
 // guestImports lists the host functions used by package guest.
-var guestImports = []imported{
+var guestImports = []hostFunc{
 	{"receive", types{i32}, nil, (*machine).receive},
 	{"send", types{i32, i32, i32}, nil, (*machine).send},
 	{"pause", nil, types{i64}, (*machine).pause},
 	{passesImport, types{i32, i32}, types{i32}, (*machine).passes},
 	{"preempt", types{i32, i32}, types{i64}, (*machine).preempt},
 	{"choose", types{i32, i32, i32}, types{i32}, (*machine).choose},
-	{"strikes", types{i32, i32, i64}, types{i32}, (*machine).strikes},
+	{"maybe_inject", types{i32, i32, i64}, types{i32}, (*machine).maybeInject},
 	{"timer_set", nil, types{i32}, (*machine).timerSet},
 }
 
 // wasiImports lists the WASI preview 1 functions the host overrides. See the WASI specification for their arguments.
 // They return 0 on success.
-var wasiImports = []imported{
+var wasiImports = []hostFunc{
 	{"clock_time_get", types{i32, i64, i32}, types{i32}, (*machine).clockTimeGet},
 	{"fd_fdstat_get", types{i32, i32}, types{i32}, (*machine).fdstatGet},
 	{"poll_oneoff", types{i32, i32, i32, i32}, types{i32}, (*machine).pollOneoff},
@@ -68,7 +68,7 @@ func defineImports(ctx context.Context, r wazero.Runtime) error {
 	return errors.Join(define(ctx, system, wasiImports), define(ctx, r.NewHostModuleBuilder("ticketing"), guestImports))
 }
 
-func define(ctx context.Context, module wazero.HostModuleBuilder, functions []imported) error {
+func define(ctx context.Context, module wazero.HostModuleBuilder, functions []hostFunc) error {
 	for _, f := range functions {
 		call := api.GoFunc(func(ctx context.Context, stack []uint64) {
 			stack[0] = f.call(ctx.Value(machineKey{}).(*machine), stack)
@@ -138,7 +138,7 @@ func (m *machine) pause([]uint64) uint64 { return uint64(m.scheduler.pause(m.now
 // in the guest, so it does not affect the run.
 func (m *machine) passes(args []uint64) uint64 {
 	returnAddress := binary.LittleEndian.Uint64(m.at(args[1], 8))
-	if !m.scheduler.preempter.Passes(m.points.place(uint64(uint32(args[0])), returnAddress)) {
+	if !m.scheduler.preempter.Passes(m.points.pointAt(uint64(uint32(args[0])), returnAddress)) {
 		return 0
 	}
 	m.setCountdown(adapter.Distance{Points: 1, Sync: m.countsSync})
@@ -169,7 +169,7 @@ func (m *machine) choose(args []uint64) uint64 {
 
 // maybeInject(address, size, conn) returns 1 if the named fault should be injected on conn now; see
 // [adapter.Setup.MaybeInject]. Faults are identified by name because their numbers change whenever a fault is added.
-func (m *machine) strikes(args []uint64) uint64 {
+func (m *machine) maybeInject(args []uint64) uint64 {
 	f := fault.Named(string(m.at(args[0], args[1])))
 	if m.transportFault != nil && m.transportFault(f, trace.ConnID(args[2])) {
 		return 1

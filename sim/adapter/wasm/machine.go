@@ -108,7 +108,7 @@ func (m *machine) reset(s *adapter.Setup) error {
 	binary.LittleEndian.PutUint64(key[:], s.Seed)
 	m.random.Seed(key)
 	m.now, m.skew = 0, 0
-	m.transportFault = s.Strikes
+	m.transportFault = s.MaybeInject
 	m.scheduler = newScheduler(s.Source, s.Preempter)
 	m.log = clientlog.Log{}
 	m.log.Add(m.bootOutput)

@@ -91,9 +91,9 @@ const passesImport = "passes"
 // A pointInserter inserts preemption points into a module's functions. It uses WebAssembly function indexes, in which
 // imported functions come first.
 type pointInserter struct {
-	names    map[uint64]string
-	imports  uint64   // the number of imported functions
-	own, not []string // name prefixes; the guest's own functions match one in included and none in excluded
+	names              map[uint64]string
+	imports            uint64   // the number of imported functions
+	included, excluded []string // name prefixes; the guest's own functions match one in included and none in excluded
 
 	passes, hook                  uint64
 	checksClosure, checksFunction []byte // the morestack calls made when a stack check fails
@@ -120,15 +120,15 @@ func newPointInserter(code []byte) *pointInserter {
 	}
 
 	if info.Path != fullPackage {
-		p.own = []string{"main."}
+		p.included = []string{"main."}
 	}
 	for _, m := range append(info.Deps, &info.Main) {
 		if m.Path != "" {
-			p.own = append(p.own, prefixes(m.Path)...)
+			p.included = append(p.included, prefixes(m.Path)...)
 		}
 	}
 	for _, pkg := range unpreempted {
-		p.not = append(p.not, prefixes(pkg)...)
+		p.excluded = append(p.excluded, prefixes(pkg)...)
 	}
 	return p
 }
@@ -199,9 +199,9 @@ func importIndex(code []byte, name string) (index uint64, found bool) {
 }
 
 // pointAt identifies a preemption point from the callee's function index and the call's return address.
-func (p *pointInserter) place(index, returnAddress uint64) adapter.Place {
+func (p *pointInserter) pointAt(index, returnAddress uint64) adapter.PreemptionPoint {
 	caller := returnAddress>>addressShift - firstAddress + p.imports
-	return adapter.Place{Function: p.names[index], Caller: cmp.Or(p.names[caller], "unknown")}
+	return adapter.PreemptionPoint{Function: p.names[index], Caller: cmp.Or(p.names[caller], "unknown")}
 }
 
 // insert adds preemption points to code, the body of the module's nth defined function, and returns the result.
@@ -209,7 +209,7 @@ func (p *pointInserter) insert(n uint64, code []byte) []byte {
 	index := p.imports + n
 	name := p.names[index]
 	starts := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-	own := slices.ContainsFunc(p.own, starts) && !slices.ContainsFunc(p.not, starts)
+	own := slices.ContainsFunc(p.included, starts) && !slices.ContainsFunc(p.excluded, starts)
 	if !own && !locks.MatchString(name) {
 		return code
 	}

@@ -14,7 +14,7 @@ import (
 // once is a Preempter that returns next only once and records where preemptions occur.
 type once struct {
 	next   adapter.Distance
-	places []string
+	points []string
 }
 
 func (o *once) Distance() (d adapter.Distance) {
@@ -22,9 +22,9 @@ func (o *once) Distance() (d adapter.Distance) {
 	return d
 }
 
-func (*once) Passes(adapter.Place) bool { return false }
+func (*once) Passes(adapter.PreemptionPoint) bool { return false }
 
-func (o *once) Preempted(where string, _ trace.Time) { o.places = append(o.places, where) }
+func (o *once) Preempted(where string, _ trace.Time) { o.points = append(o.points, where) }
 
 // sleepy is a source with which a preempted goroutine sleeps for as long as it can.
 type sleepy struct{}
@@ -43,11 +43,11 @@ func preemptEverywhere(t *testing.T, sync bool) string {
 	for points := 1; points <= 20; points++ {
 		require.NoError(t, c.Start(0, &adapter.Setup{Addrs: []string{"a:1"}, Source: sleepy{}, Preempter: &p}))
 		p.next = adapter.Distance{Points: points, Sync: sync}
-		before := len(p.places)
+		before := len(p.points)
 		effects, err := c.Step(0, &adapter.Input{Kind: adapter.Acquire, Op: 1, Key: "points"})
 		require.NoError(t, err)
 
-		if len(p.places) > before {
+		if len(p.points) > before {
 			require.Empty(t, effects)
 			require.Equal(t, stallLength, c.Deadline())
 			effects, err = c.Step(stallLength, &adapter.Input{Kind: adapter.Tick})
@@ -56,7 +56,7 @@ func preemptEverywhere(t *testing.T, sync bool) string {
 		require.Len(t, effects, 1)
 		require.Equal(t, trace.Granted, effects[0].Outcome)
 	}
-	return strings.Join(p.places, "\n")
+	return strings.Join(p.points, "\n")
 }
 
 func TestPreemptionPoints(t *testing.T) {
@@ -75,12 +75,12 @@ func TestPreemptionPoints(t *testing.T) {
 // A passing preempter records every synchronization point without preempting.
 type passing struct{ once }
 
-func (p *passing) Passes(place adapter.Place) bool {
-	p.places = append(p.places, place.Function+" in "+place.Caller)
+func (p *passing) Passes(point adapter.PreemptionPoint) bool {
+	p.points = append(p.points, point.Function+" in "+point.Caller)
 	return true
 }
 
-func TestPlaces(t *testing.T) {
+func TestPreemptionPointNames(t *testing.T) {
 	c := newFaulty(t)
 	var p passing
 	require.NoError(t, c.Start(0, &adapter.Setup{Addrs: []string{"a:1"}, Source: sleepy{}, Preempter: &p}))
@@ -88,7 +88,7 @@ func TestPlaces(t *testing.T) {
 	effects, err := c.Step(0, &adapter.Input{Kind: adapter.Acquire, Op: 1, Key: "points"})
 	require.NoError(t, err)
 	require.Len(t, effects, 1, "nothing is preempted")
-	require.Subset(t, p.places, []string{
+	require.Subset(t, p.points, []string{
 		"sync.__Mutex_.Lock in main.passPoints", "runtime.chansend1 in main.passPoints",
 	})
 }
@@ -110,6 +110,6 @@ func TestLateTimersDoNotChainStalls(t *testing.T) {
 	p.next.Points = 1
 	effects, err := c.Step(2*stallPeriod, &adapter.Input{Kind: adapter.Tick})
 	require.NoError(t, err)
-	require.Len(t, p.places, 2)
+	require.Len(t, p.points, 2)
 	require.Len(t, effects, 1)
 }

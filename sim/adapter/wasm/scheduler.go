@@ -49,7 +49,7 @@ type scheduler struct {
 	// cooldown is the running time that must elapse before the next stall. As in the invariants, running time excludes
 	// delays in waking the process. Otherwise each late timer could end one stall and begin the next, and back-to-back
 	// stalls would exceed the client's slack.
-	calm trace.Time
+	cooldown trace.Time
 }
 
 func newScheduler(source choice.Source, preempter adapter.Preempter) scheduler {
@@ -63,7 +63,7 @@ func (s *scheduler) choose(name string, probability uint16, n int) int {
 }
 
 // advance records that the process slept voluntarily for d.
-func (s *scheduler) pass(d trace.Time) { s.calm = max(0, s.calm-d) }
+func (s *scheduler) advance(d trace.Time) { s.cooldown = max(0, s.cooldown-d) }
 
 // pause returns how long a goroutine should sleep in guest.Env.Yield. A negative result -n means yield n times instead.
 func (s *scheduler) pause(now trace.Time) trace.Time {
@@ -96,8 +96,8 @@ func (s *scheduler) withinStall(now, pause trace.Time) trace.Time {
 		return pause
 	}
 
-	if s.calm == 0 {
-		s.stall, s.calm = now, stallPeriod
+	if s.cooldown == 0 {
+		s.stall, s.cooldown = now, stallPeriod
 	}
 	if elapsed := now - s.stall; elapsed < stallLength {
 		return pause - elapsed%pause

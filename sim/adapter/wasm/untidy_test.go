@@ -15,14 +15,14 @@ import (
 
 // logOf starts c, delivers the inputs, and returns the acquire's output. It injects f at the first opportunity.
 func logOf(t *testing.T, c adapter.Client, f fault.Fault, inputs ...adapter.Input) []string {
-	strikes := func(asked fault.Fault, _ trace.ConnID) bool {
+	maybeInject := func(asked fault.Fault, _ trace.ConnID) bool {
 		if asked != f {
 			return false
 		}
 		f = fault.None
 		return true
 	}
-	require.NoError(t, c.Start(0, &adapter.Setup{Addrs: []string{"a:1"}, Source: &choice.Replay{}, Strikes: strikes}))
+	require.NoError(t, c.Start(0, &adapter.Setup{Addrs: []string{"a:1"}, Source: &choice.Replay{}, MaybeInject: maybeInject}))
 	for _, in := range inputs {
 		_, err := c.Step(time.Second, &in)
 		require.NoError(t, err)
@@ -30,7 +30,7 @@ func logOf(t *testing.T, c adapter.Client, f fault.Fault, inputs ...adapter.Inpu
 	return c.(adapter.Logger).TakeLog()[2:] // after "booting" and "doing"
 }
 
-func TestFaultsOfTheTransport(t *testing.T) {
+func TestTransportFaults(t *testing.T) {
 	c := newFaulty(t)
 	call := adapter.Input{Kind: adapter.Acquire, Op: 1, Key: "transport"}
 	opened := adapter.Input{Kind: adapter.Opened, Conn: 1}
@@ -103,7 +103,7 @@ func TestLeaksDuringARun(t *testing.T) {
 					step(adapter.Input{Kind: adapter.Release, Op: 2, Grant: 1})
 				}
 				now += time.Minute
-				step(adapter.Input{Kind: adapter.Tick, Rested: true})
+				step(adapter.Input{Kind: adapter.Tick, Idle: true})
 			}
 
 			if test.site == "" {

@@ -104,7 +104,7 @@ func TestStacks(t *testing.T) {
 		`  created by main.act, \S+$`, stacks)
 }
 
-func TestGarbageIsNoFailure(t *testing.T) {
+func TestGarbageIsNotAFailure(t *testing.T) {
 	c := newFaulty(t)
 	for range 4 { // enough to spend the memory of one machine
 		_, err := perform(t, c, 1, "garbage")

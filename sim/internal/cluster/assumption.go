@@ -44,7 +44,7 @@ func (s *servers) drawLostTokens() uint64 {
 		// token, in which case no assumption would be violated.
 		return 0
 	}
-	if !s.strikes(fault.TokenFromBackup, nowhere) {
+	if !s.maybeInject(fault.TokenFromBackup, noTarget) {
 		return 0
 	}
 	return 1 + uint64(s.choose("assumption.backup", s.recentTokens()))
@@ -66,7 +66,7 @@ func (s *servers) recentTokens() int {
 // a-lease).
 func (s *servers) maybeLoseGrants(n int16) {
 	for key := range s.server.Locks {
-		if s.leaseSurelyRuns(s.server.Locks[key]) && s.strikes(fault.GrantsLost, nowhere) {
+		if s.leaseHasTimeLeft(s.server.Locks[key]) && s.maybeInject(fault.GrantsLost, noTarget) {
 			s.server.Free(n, int32(key), false)
 		}
 	}
@@ -74,7 +74,7 @@ func (s *servers) maybeLoseGrants(n int16) {
 
 // leaseHasTimeLeft reports whether l is held with enough time left that ending the lease now would violate a-lease. It
 // excludes the last tenth of the lease, because clock drift could explain a slightly early expiry.
-func (s *servers) leaseSurelyRuns(l server.Lock) bool {
+func (s *servers) leaseHasTimeLeft(l server.Lock) bool {
 	return l.Held && s.queue.Now()-l.Began < clock.Time(l.Lease)*clock.Millisecond*9/10
 }
 
@@ -82,7 +82,7 @@ func (s *servers) leaseSurelyRuns(l server.Lock) bool {
 // (LeaseEndsEarly, which violates a-lease). It does nothing if there is no leader or no suitable lease.
 func (s *servers) jumpLeaderClock() {
 	n := s.server.Leader
-	key := slices.IndexFunc(s.server.Locks, s.leaseSurelyRuns)
+	key := slices.IndexFunc(s.server.Locks, s.leaseHasTimeLeft)
 	if n < 0 || key < 0 {
 		return
 	}
@@ -130,7 +130,7 @@ func (s *servers) noteGrant(e *server.Event) {
 // LeaseTime returns how long a grant actually lasts: normally the requested lease, but forever under the LeaseNeverEnds
 // fault, which violates a-lease.
 func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
-	if s.strikes(fault.LeaseNeverEnds, nowhere) {
+	if s.maybeInject(fault.LeaseNeverEnds, noTarget) {
 		return clock.Never
 	}
 	return lease
@@ -168,7 +168,7 @@ func (s *servers) maybeDenyAsOldLeader(newLeader int16) {
 		if !deposed || s.paused.hasNode(node) {
 			continue
 		}
-		if s.strikes(fault.DenialByOldLeader, nowhere) {
+		if s.maybeInject(fault.DenialByOldLeader, noTarget) {
 			s.server.Deny(node, wire.OpTimedOut, w.Key, w.Owner, w.Reply)
 		}
 	}
@@ -185,7 +185,7 @@ func (s *servers) maybeGrantAsOldLeader(n int16) (granted bool) {
 	if p.Refuse { // The node was full when the acquire arrived, so even a real leader would reply B (busy).
 		return false
 	}
-	if !s.strikes(fault.GrantByOldLeader, nowhere) {
+	if !s.maybeInject(fault.GrantByOldLeader, noTarget) {
 		return false
 	}
 
@@ -214,7 +214,7 @@ func (s *servers) maybeExecuteUnfinished(c int32, partial []byte) {
 	if err != nil || n != len(s.scratch) || s.keyOf(request.Key) == trace.None {
 		return
 	}
-	if !s.strikes(fault.UnfinishedExecuted, nowhere) {
+	if !s.maybeInject(fault.UnfinishedExecuted, noTarget) {
 		return
 	}
 

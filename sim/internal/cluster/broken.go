@@ -12,10 +12,10 @@ import (
 // same purpose.) A broken node keeps its sockets open unless it is down.
 
 // A failureMode describes how a node is broken.
-type breakage uint8
+type failureMode uint8
 
 const (
-	notBroken breakage = iota
+	notBroken failureMode = iota
 
 	// A frozen node sends nothing on its existing connections. The three modes differ in how far a new connection gets.
 	frozenOnDial         // the dial is never answered
@@ -37,7 +37,7 @@ const (
 
 // failureModes maps each failure mode to the fault reported in the trace and, if the node still responds, the
 // server.Defect that implements it.
-var breakages = [...]struct {
+var failureModes = [...]struct {
 	fault  fault.Fault
 	defect server.Defect
 }{
@@ -54,7 +54,7 @@ var breakages = [...]struct {
 }
 
 // frozen reports whether b is one of the three frozen modes.
-func (b breakage) frozen() bool { return breakages[b].fault == fault.SilentNode }
+func (b failureMode) frozen() bool { return failureModes[b].fault == fault.SilentNode }
 
 // breakFollowers breaks ServerParams.BrokenNodes randomly chosen followers. It is called at the start of a run, after
 // the first leader is chosen.
@@ -62,7 +62,7 @@ func (s *servers) breakFollowers() {
 	isWorkingFollower := func(n int) bool { return int16(n) != s.server.Leader && s.broken[n] == notBroken }
 	for range s.p.Server.BrokenNodes {
 		n := int16(s.chooseWhere("server.broken-node", s.p.Nodes, isWorkingFollower))
-		if b := s.drawBreakage(); b != notBroken {
+		if b := s.drawFailureMode(); b != notBroken {
 			s.breakNode(n, b)
 		}
 	}
@@ -81,7 +81,7 @@ func (s *servers) breakLeader() {
 		return
 	}
 
-	if b := s.drawBreakage(); b != notBroken {
+	if b := s.drawFailureMode(); b != notBroken {
 		s.injectAt(fault.BreakLeader, atNode(n))
 		s.breakNode(n, b)
 	}
@@ -89,8 +89,8 @@ func (s *servers) breakLeader() {
 
 // breakNode permanently puts node n into failure mode b. The node loses its uncommitted proposals, and if it was the
 // leader, an election follows.
-func (s *servers) breakNode(n int16, b breakage) {
-	s.injectAt(breakages[b].fault, atNode(n))
+func (s *servers) breakNode(n int16, b failureMode) {
+	s.injectAt(failureModes[b].fault, atNode(n))
 	s.broken[n] = b
 	if b == down {
 		s.stop(n)
@@ -98,11 +98,11 @@ func (s *servers) breakNode(n int16, b breakage) {
 	}
 
 	node := &s.server.Nodes[n]
-	node.Defect = breakages[b].defect
+	node.Defect = failureModes[b].defect
 	node.Leads = false
 	node.Proposals = node.Proposals[:0]
 	s.armNode(n)
-	s.chooseFalseLeaders(n)
+	s.chooseRedirectTargets(n)
 
 	for c := range s.server.Sessions {
 		if b.frozen() && s.server.Sessions[c].Node == n {
@@ -117,26 +117,26 @@ func (s *servers) breakNode(n int16, b breakage) {
 
 // drawFailureMode picks a random failure mode for the next node to break. To simulate correlated failures, it reuses an
 // already broken node's mode half the time. It returns notBroken if every mode is disabled.
-func (s *servers) drawBreakage() breakage {
+func (s *servers) drawFailureMode() failureMode {
 	earlier := slices.Max(s.broken[:]) // notBroken is the lowest value, so Max finds a broken node's mode, if any.
 	if earlier != notBroken && s.choose("server.common-cause", 2) == 1 {
 		return earlier
 	}
 
 	allowed := func(b int) bool {
-		f := breakages[b].fault
-		if s.p.FirstCall && f.Row().Poses {
+		f := failureModes[b].fault
+		if s.p.FirstCall && f.Row().PassesLeaderCheck {
 			// This run requires the first acquire to succeed, but even a correct client would send it to a broken node
 			// that passes the leader check.
 			return false
 		}
 		return s.enabled(f)
 	}
-	b := s.chooseWhere("server.breakage", len(breakages), allowed)
+	b := s.chooseWhere("server.breakage", len(failureModes), allowed)
 	if b < 0 {
 		return notBroken
 	}
-	return breakage(b)
+	return failureMode(b)
 }
 
 // noteBrokenNode re-emits a broken node's fault event when a client dials it on connection c, so that an excerpt from a
@@ -144,7 +144,7 @@ func (s *servers) drawBreakage() breakage {
 func (s *servers) noteBrokenNode(c int32) {
 	at := s.atConn(c)
 	if b := s.broken[at.node]; b != notBroken {
-		s.beginFault(at).Fault = breakages[b].fault
+		s.beginFault(at).Fault = failureModes[b].fault
 		s.emit()
 	}
 }
@@ -152,7 +152,7 @@ func (s *servers) noteBrokenNode(c int32) {
 // chooseRedirectTargets updates where misleading nodes redirect their clients after node n breaks. If n is misleading,
 // it points to a random node. If another node is already misleading, that node and n point to each other instead, so
 // two misleading nodes form a redirect loop.
-func (s *servers) chooseFalseLeaders(n int16) {
+func (s *servers) chooseRedirectTargets(n int16) {
 	if s.broken[n] == misleading {
 		s.server.Nodes[n].KnownLeader = int16(s.choose("server.misled-to", s.p.Nodes))
 	}

@@ -114,24 +114,24 @@ func (cs *clients) start(c int) {
 	// occurs, and when to preempt. Creating them allocates, so reuse them across runs.
 	if setup.Reserve == nil {
 		setup.Reserve = func(id trace.ConnID, size int) (int, trace.Time) { return cs.reserve(c, id, size) }
-		setup.Strikes = func(f fault.Fault, id trace.ConnID) bool { return cs.transportFault(c, f, id) }
+		setup.MaybeInject = func(f fault.Fault, id trace.ConnID) bool { return cs.transportFault(c, f, id) }
 		setup.Preempter = preempter{cs, c}
 	}
 	*setup = adapter.Setup{
-		Index:     c,
-		Addrs:     cs.names.Addrs,
-		Secret:    cs.secretOf(c),
-		Keys:      cs.p.Keys,
-		Seed:      (cs.p.Entropy*trace.MaxClients+uint64(c))*trace.MaxIncarnations + uint64(cs.incarnations[c]),
-		OwnerBase: cs.ownerBase(c),
-		Tuning:    cs.p.Tuning,
-		OpShift:   cs.p.OpShift,
-		Scope:     cs.p.IsScope(),
-		Source:    cs.env,
-		Reserve:   setup.Reserve,
-		Preempter: setup.Preempter,
-		Strikes:   setup.Strikes,
-		Probes:    cs.probes,
+		Index:       c,
+		Addrs:       cs.names.Addrs,
+		Secret:      cs.secretOf(c),
+		Keys:        cs.p.Keys,
+		Seed:        (cs.p.Entropy*trace.MaxClients+uint64(c))*trace.MaxIncarnations + uint64(cs.incarnations[c]),
+		OwnerBase:   cs.ownerBase(c),
+		Tuning:      cs.p.Tuning,
+		OpShift:     cs.p.OpShift,
+		Scope:       cs.p.IsScope(),
+		Source:      cs.env,
+		Reserve:     setup.Reserve,
+		Preempter:   setup.Preempter,
+		MaybeInject: setup.MaybeInject,
+		Probes:      cs.probes,
 	}
 	cs.enter()
 	err := cl.process.Start(cs.local(c), setup)

@@ -85,7 +85,7 @@ func TestEveryDialIsAnswered(t *testing.T) {
 	require.Equal(t, 3, events[trace.ConnEnded])
 }
 
-func TestClientThatCannotGoOn(t *testing.T) {
+func TestClientThatCannotContinue(t *testing.T) {
 	write := adapter.Effect{Kind: adapter.Write, Conn: 1, Data: []byte("x")}
 	for want, s := range map[string]*scripted{
 		"busy loop":                 {ticks: -1},

@@ -146,7 +146,7 @@ func (cs *clients) dial(c int, e *adapter.Effect) {
 	node := v.Node
 	cs.emit()
 	cs.hitDialProbe(c)
-	cs.workload.rest.noteDial()
+	cs.workload.idle.noteDial()
 
 	k := cs.addConn(c, e.Conn)
 	if node == trace.None {
@@ -244,13 +244,13 @@ func (cs *clients) reserve(c int, id trace.ConnID, size int) (accepted int, paus
 // connection and, if so, records the fault. The client's adapter applies its effect.
 func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) bool {
 	cs.leave() // This is a callback from the client into simulator code.
-	struck := cs.withStream(choice.Network).draws(f)
-	if struck {
+	injected := cs.withStream(choice.Network).draws(f)
+	if injected {
 		cs.begin(trace.FaultInjected, c).Conn = id
 		cs.inject(f)
 	}
 	cs.enter()
-	return struck
+	return injected
 }
 
 // write starts a write for client c. It emits an event for each request the write completes and hands the bytes to the

@@ -70,10 +70,10 @@ func (c component) confirm(name string) bool { return c.p.IsScope() || c.chance(
 
 // chooseWhere returns a random i in [0, n) for which eligible(i) is true. If there is none, it returns -1 without
 // drawing.
-func (c component) chooseWhere(name string, n int, fits func(i int) bool) int {
+func (c component) chooseWhere(name string, n int, eligible func(i int) bool) int {
 	count := 0
 	for i := range n {
-		if fits(i) {
+		if eligible(i) {
 			count++
 		}
 	}
@@ -83,7 +83,7 @@ func (c component) chooseWhere(name string, n int, fits func(i int) bool) int {
 
 	skip := c.choose(name, count)
 	for i := 0; ; i++ {
-		if !fits(i) {
+		if !eligible(i) {
 			continue
 		}
 		if skip == 0 {

@@ -96,25 +96,25 @@ func (e *env) inject(f fault.Fault) {
 }
 
 // A faultTarget identifies the node and connection affected by a fault. Both are optional.
-type place struct {
+type faultTarget struct {
 	node int16
 	conn dialer
 }
 
 // noTarget is used for faults that are reported without a node or connection.
-var nowhere = atNode(trace.None)
+var noTarget = atNode(trace.None)
 
 // atNode returns the target for a fault that affects node n as a whole.
-func atNode(n int16) place { return place{node: n, conn: dialer{client: trace.None}} }
+func atNode(n int16) faultTarget { return faultTarget{node: n, conn: dialer{client: trace.None}} }
 
 // injectAt injects f and reports it in a FaultInjected event for the given target.
-func (e *env) injectAt(f fault.Fault, at place) {
+func (e *env) injectAt(f fault.Fault, at faultTarget) {
 	e.beginFault(at)
 	e.inject(f)
 }
 
 // beginFault starts a FaultInjected event for the given target.
-func (e *env) beginFault(at place) *trace.Event {
+func (e *env) beginFault(at faultTarget) *trace.Event {
 	v := e.begin(trace.FaultInjected)
 	v.Node = at.node
 	at.conn.describe(v)
@@ -123,7 +123,7 @@ func (e *env) beginFault(at place) *trace.Event {
 
 // maybeInject randomly decides whether f occurs now. If so, it records the fault and returns true, and the caller must
 // apply the fault's effect.
-func (c component) strikes(f fault.Fault, at place) bool {
+func (c component) maybeInject(f fault.Fault, at faultTarget) bool {
 	if !c.draws(f) {
 		return false
 	}
@@ -146,5 +146,5 @@ func (n networkFaults) Draw(src choice.Source, f fault.Fault, outcomes int) int 
 // Inject counts f and records it in the trace, translating the network's connection index c into a client and
 // connection ID.
 func (n networkFaults) Inject(f fault.Fault, c network.Conn) {
-	n.injectAt(f, place{node: trace.None, conn: n.clients.dialers[c]})
+	n.injectAt(f, faultTarget{node: trace.None, conn: n.clients.dialers[c]})
 }

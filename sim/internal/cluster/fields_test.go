@@ -177,7 +177,7 @@ func (r rareSampler) givenUpRelease() {
 	var closing, failed bool
 	r.c.SetTrace(func(e *trace.Event) {
 		closing = closing || e.Kind == trace.CloseCalled
-		failed = failed || closing && e.Outcome == trace.Indeterminate && e.Tries > 0 // Only releases have tries.
+		failed = failed || closing && e.Outcome == trace.Indeterminate && e.Attempts > 0 // Only releases have tries.
 	})
 	r.sampleWhen("a failed release during Close", &p, &failed, func() { closing, failed = false, false })
 }
@@ -189,7 +189,7 @@ func (r rareSampler) closeGrace() {
 	p.Rates[fault.Cancel] = 0
 	p.Nemesis.Budget = 100
 	p.Rates[fault.Unsolicited] = choice.ProbOne / 4
-	p.Nemesis.Every.Max = clock.Second // outlasts the back-off before the lane is written
+	p.Nemesis.Every.Max = clock.Second // outlasts the backoff before the lane is written
 	p.Rates[fault.CloseClient] = choice.ProbOne / 16
 
 	// After Close, the only timer left is the grace period.

@@ -27,23 +27,23 @@ func (s *servers) accepted(c int32) {
 		s.server.Challenge(c, s.makeNonce(c))
 	case broken.frozen():
 		// The connection stays open and silent.
-	case s.strikes(fault.NoChallenge, at):
+	case s.maybeInject(fault.NoChallenge, at):
 		// The connection stays open, but the challenge never arrives.
 	case s.paused.hasNode(node):
 		// The kernel accepts connections even while the process is paused. Schedule the challenge with no delay, so
 		// that it is sent as soon as the node resumes.
 		s.arm(s.firstSlot[lateChallenge]+int(c), Window{})
-	case s.strikes(fault.CloseOnAccept, at):
+	case s.maybeInject(fault.CloseOnAccept, at):
 		s.server.Close(c)
-	case s.strikes(fault.BadChallenge, at):
+	case s.maybeInject(fault.BadChallenge, at):
 		bad := s.dialect.badChallenges
 		s.writeBytes(c, bad[s.choose("server.challenge", len(bad))])
-	case node == s.server.Leader && s.strikes(fault.SlowAdmission, at):
+	case node == s.server.Leader && s.maybeInject(fault.SlowAdmission, at):
 		s.arm(s.firstSlot[lateChallenge]+int(c), Window{Min: s.p.Server.Admission, Max: s.p.Server.Admission})
-	case s.strikes(fault.LateChallenge, at):
+	case s.maybeInject(fault.LateChallenge, at):
 		s.arm(s.firstSlot[lateChallenge]+int(c), s.p.Server.ChallengeDelay)
 	default:
-		s.deaf[c] = s.strikes(fault.IgnoreInput, at)
+		s.deaf[c] = s.maybeInject(fault.IgnoreInput, at)
 		s.challenge(c)
 	}
 }
@@ -77,7 +77,7 @@ func (s *servers) challenge(c int32) {
 func (s *servers) maybeGreet(c int32) {
 	node := s.server.Sessions[c].Node
 	leader := s.server.Nodes[node].KnownLeader
-	if leader < 0 || !s.strikes(fault.Greeting, s.atConn(c)) {
+	if leader < 0 || !s.maybeInject(fault.Greeting, s.atConn(c)) {
 		return
 	}
 
@@ -95,7 +95,7 @@ func (s *servers) maybeGreet(c int32) {
 func (s *servers) makeNonce(c int32) []byte {
 	s.scratch = s.scratch[:0]
 	switch {
-	case s.strikes(fault.OddNonce, s.atConn(c)):
+	case s.maybeInject(fault.OddNonce, s.atConn(c)):
 		s.scratch = append(s.scratch, oddNonces[s.choose("server.nonce", len(oddNonces))]...)
 	case s.p.IsScope():
 		s.scratch = append(s.scratch, '0')

@@ -71,12 +71,12 @@ func (s *servers) tellFollower(n, leader int16) {
 	if s.paused.hasNode(n) || s.broken[n] != notBroken {
 		return
 	}
-	if s.strikes(fault.StaleLeader, atNode(n)) {
+	if s.maybeInject(fault.StaleLeader, atNode(n)) {
 		return
 	}
 
 	node.KnownLeader = leader
-	if s.strikes(fault.Notice, atNode(n)) {
+	if s.maybeInject(fault.Notice, atNode(n)) {
 		s.sendNotices(n, leader)
 	}
 }
@@ -93,14 +93,14 @@ func (s *servers) sendNotices(n, leader int16) {
 
 // unknownAddr is an address that is not in any client's configuration. It is an IP literal, so a real process that
 // trusts it dials without a DNS lookup and the dial shows up in the trace.
-const strangerAddr = "127.0.0.1:5224"
+const unknownAddr = "127.0.0.1:5224"
 
 // announceUnknownLeader is like sendNotices but names unknownAddr as the leader.
-func (s *servers) nameStranger(n int16) {
+func (s *servers) announceUnknownLeader(n int16) {
 	for c := range s.server.Sessions {
 		session := &s.server.Sessions[c]
 		if session.Open && session.Authenticated && session.Node == n && s.canSend(n) {
-			s.server.Send(int32(c), &wire.Message{Op: wire.OpNotice, Text: []byte(strangerAddr)})
+			s.server.Send(int32(c), &wire.Message{Op: wire.OpNotice, Text: []byte(unknownAddr)})
 		}
 	}
 }

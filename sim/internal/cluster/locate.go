@@ -19,7 +19,7 @@ import (
 type Preemption struct {
 	Number int  // number of preemption distances drawn earlier in the run
 	Sync   bool // see [adapter.Distance]
-	adapter.Place
+	adapter.PreemptionPoint
 
 	// Passed counts earlier visits to this preemption point since the distance was drawn. PassedAnyCaller is similar
 	// but counts visits to the same function from any caller.
@@ -48,12 +48,12 @@ type Locator struct {
 	distances int // number of distances drawn so far
 
 	// State for the most recently drawn distance.
-	next   Preemption            // the target location if aimed, else the last point visited
-	aimed  bool                  // preempt at next's location instead of counting points
-	points int                   // the drawn distance, in preemption points
-	passed map[adapter.Place]int // visits per point; an empty Caller counts all callers
-	total  int                   // number of points visited
-	drawAt int                   // index in Draws of this distance's first draw
+	next   Preemption                      // the target location if aimed, else the last point visited
+	aimed  bool                            // preempt at next's location instead of counting points
+	points int                             // the drawn distance, in preemption points
+	passed map[adapter.PreemptionPoint]int // visits per point; an empty Caller counts all callers
+	total  int                             // number of points visited
+	drawAt int                             // index in Draws of this distance's first draw
 }
 
 // Distances returns the number of preemption distances in draws.
@@ -76,7 +76,7 @@ func (l *Locator) begin(drawn adapter.Distance) adapter.Distance {
 		l.drawAt--
 	}
 	l.next, l.points = Preemption{Number: number, Sync: drawn.Sync}, drawn.Points
-	l.passed, l.total = map[adapter.Place]int{}, 0
+	l.passed, l.total = map[adapter.PreemptionPoint]int{}, 0
 
 	follows := number < l.Followed
 	l.aimed = false
@@ -107,11 +107,11 @@ func (l *Locator) dropDraws() {
 }
 
 // passes implements [adapter.Preempter.Passes].
-func (l *Locator) passes(place adapter.Place) bool {
-	anyCaller := adapter.Place{Function: place.Function}
+func (l *Locator) passes(point adapter.PreemptionPoint) bool {
+	anyCaller := adapter.PreemptionPoint{Function: point.Function}
 	here := l.next
-	here.Place, here.Passed, here.PassedAnyCaller = place, l.passed[place], l.passed[anyCaller]
-	l.passed[place]++
+	here.PreemptionPoint, here.Passed, here.PassedAnyCaller = point, l.passed[point], l.passed[anyCaller]
+	l.passed[point]++
 	l.passed[anyCaller]++
 	l.total++
 	if !l.aimed {
@@ -119,7 +119,7 @@ func (l *Locator) passes(place adapter.Place) bool {
 		return !l.Overflow && l.total < l.points
 	}
 
-	arrived := here.Place == l.next.Place && here.Passed == l.next.Passed
+	arrived := here.PreemptionPoint == l.next.PreemptionPoint && here.Passed == l.next.Passed
 	if l.AnyCaller {
 		arrived = here.Function == l.next.Function && here.PassedAnyCaller == l.next.PassedAnyCaller
 	}

@@ -97,8 +97,8 @@ func (b *byzantine) skipToken(token uint64) {
 	}
 
 	closeAhead := token-s.Token <= margin
-	leavesRoom := token < math.MaxUint64-margin
-	if token < veryHigh || closeAhead && leavesRoom {
+	hasHeadroom := token < math.MaxUint64-margin
+	if token < veryHigh || closeAhead && hasHeadroom {
 		s.Token = token
 	}
 }

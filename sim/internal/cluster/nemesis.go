@@ -79,7 +79,7 @@ func (n *nemesis) countGrant() {
 	if n.grantsToBurst == 0 {
 		return
 	}
-	if n.workload.rest.begun { // The callers are going idle, so a burst would have no calls to disrupt.
+	if n.workload.idle.begun { // The callers are going idle, so a burst would have no calls to disrupt.
 		return
 	}
 	if n.p.Recovery && n.opsLeft == 0 { // The recovery phase may have started, and it must be free of bursts.
@@ -168,7 +168,7 @@ func (n *nemesis) stepDown() {
 		return
 	}
 
-	n.injectAt(fault.StepDown, nowhere)
+	n.injectAt(fault.StepDown, noTarget)
 	n.servers.clearLeader()
 	unaware := n.chance("nemesis.unaware", choice.ProbOne/2)
 	if !unaware && !n.pause.hasNode(old) {
@@ -201,7 +201,7 @@ func (n *nemesis) sendWrongNotice() {
 	node := n.anyNode()
 	n.injectAt(fault.WrongNotice, atNode(node))
 	if !n.p.IsScope() && !n.p.Server.Wire04 && n.chance("nemesis.stranger", choice.ProbOne/3) {
-		n.servers.nameStranger(node)
+		n.servers.announceUnknownLeader(node)
 		return
 	}
 	n.servers.sendNotices(node, int16(n.choose("nemesis.named-leader", n.p.Nodes)))

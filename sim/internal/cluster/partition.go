@@ -27,7 +27,7 @@ func (n *nemesis) togglePartition() {
 		return
 	}
 
-	n.injectAt(fault.Partition, nowhere)
+	n.injectAt(fault.Partition, noTarget)
 	node := network.Host(n.anyNode())
 	client := n.clientHost(n.anyClient())
 	n.partition = partition{active: true, from: client, to: node}

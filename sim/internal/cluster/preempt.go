@@ -73,9 +73,9 @@ func (p preempter) Distance() (d adapter.Distance) {
 
 // Passes reports whether the client should skip a preemption that is due and ask again at the next point. It can return
 // true only when the run's source is a [Locator].
-func (p preempter) Passes(place adapter.Place) bool {
+func (p preempter) Passes(point adapter.PreemptionPoint) bool {
 	l, ok := p.src.(*Locator)
-	return ok && l.passes(place)
+	return ok && l.passes(point)
 }
 
 // Preempted records the Switch fault when the client reaches the point chosen by Distance. where is the function the
@@ -100,7 +100,7 @@ func (p preempter) Preempted(where string, pause trace.Time) {
 // pause. Callers act infrequently, so a call, cancellation or Close would almost never land in that window by chance.
 func (p preempter) maybeHurryCaller(pause trace.Time) {
 	w := p.workload
-	if w.rest.begun || w.recovery.isUnderWay() { // Callers are waiting for the client's timers to expire.
+	if w.idle.begun || w.recovery.inProgress() { // Callers are waiting for the client's timers to expire.
 		return
 	}
 	if w.drawOutcomeAt(p.raceRate(fault.CallInPreemption), p.src, fault.CallInPreemption, 1) == 0 {

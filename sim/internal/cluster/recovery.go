@@ -46,8 +46,8 @@ const (
 
 // Per-client limits on the failed keys and unreleased grants that the recovery phase revisits.
 const (
-	troubledKeysMax = 4
-	keptMax         = 3
+	failedKeysMax = 4
+	keptMax       = 3
 )
 
 // recovery is the state of the recovery phase.
@@ -55,12 +55,12 @@ type recovery struct {
 	stage   stage
 	turn    int  // number of turns started in this stage
 	settled bool // the delay that follows gettingLock has already been scheduled
-	clients [trace.MaxClients]trouble
+	clients [trace.MaxClients]clientRecovery
 }
 
 // clientRecovery is the per-client state of the recovery phase.
-type trouble struct {
-	keys    [troubledKeysMax]int16 // keys of the most recent failed calls, newest first
+type clientRecovery struct {
+	keys    [failedKeysMax]int16 // keys of the most recent failed calls, newest first
 	numKeys int
 	kept    int  // number of grants kept for the recovery phase; see keepForRecovery
 	forgot  bool // one of the kept grants was abandoned without a release attempt
@@ -71,7 +71,7 @@ type trouble struct {
 }
 
 // inProgress reports whether the recovery phase has started but not yet ended.
-func (r *recovery) isUnderWay() bool { return r.stage != beforeRecovery && r.stage != afterRecovery }
+func (r *recovery) inProgress() bool { return r.stage != beforeRecovery && r.stage != afterRecovery }
 
 // allCallers returns the number of callers per client, including extras for the recovery phase. The phase needs a
 // replacement for each caller that keeps a grant and, later, Crowd waiters plus one lock holder.
@@ -101,7 +101,7 @@ func (p *Params) recoveryAcquires() int {
 	if !p.Recovery {
 		return 0
 	}
-	return 2*p.recoveryAttempts() + troubledKeysMax + 1 + p.Crowd + 1
+	return 2*p.recoveryAttempts() + failedKeysMax + 1 + p.Crowd + 1
 }
 
 // Overrun returns how far a correct client's call can normally run past its wait, on the client's clock. It allows one
@@ -124,10 +124,10 @@ func (p *Params) numSharedKeys() int {
 }
 
 // reservedKey returns the index of the key reserved for client c in the recovery phase.
-func (p *Params) ownKey(c int) int16 { return int16(p.numSharedKeys() + c) }
+func (p *Params) reservedKey(c int) int16 { return int16(p.numSharedKeys() + c) }
 
 // callFailed reports whether outcome is a failure unrelated to the state of the lock.
-func hadTrouble(outcome trace.Outcome) bool {
+func callFailed(outcome trace.Outcome) bool {
 	switch outcome {
 	case trace.Granted, trace.TimedOut, trace.Released, trace.NotFound:
 		return false
@@ -137,14 +137,14 @@ func hadTrouble(outcome trace.Outcome) bool {
 }
 
 // noteFailedKey records the key of v's failed call so that the revisitingKeys stage can try it again.
-func (w *workload) noteTrouble(v *caller) {
+func (w *workload) noteFailedKey(v *caller) {
 	t := &w.recovery.clients[v.client]
 	if !w.p.Recovery || w.recovery.stage != beforeRecovery || slices.Contains(t.keys[:t.numKeys], v.key) {
 		return
 	}
 	copy(t.keys[1:], t.keys[:])
 	t.keys[0] = v.key
-	t.numKeys = min(t.numKeys+1, troubledKeysMax)
+	t.numKeys = min(t.numKeys+1, failedKeysMax)
 }
 
 // keepForRecovery may set aside v's grant for the recovery phase to release. It is called when a release fails or v
@@ -176,9 +176,9 @@ func (w *workload) keepForRecovery(v *caller, forgotten bool) (next *caller) {
 func (v *caller) isSpare() bool { return v.state == finished && !v.keeps }
 
 // findCaller returns client c's first caller that satisfies match, or nil.
-func (w *workload) findCaller(c int, fits func(*caller) bool) *caller {
+func (w *workload) findCaller(c int, match func(*caller) bool) *caller {
 	for k := range w.perClient {
-		if v := w.of(c, k); fits(v) {
+		if v := w.of(c, k); match(v) {
 			return v
 		}
 	}
@@ -213,16 +213,16 @@ func (w *workload) advanceRecovery() {
 
 // beginTurn schedules the next turn's calls. It returns false if the current stage has no calls left.
 func (w *workload) beginTurn() (begun bool) {
-	fits := (*caller).isSpare
+	eligible := (*caller).isSpare
 	if w.recovery.stage == releasingKept || w.recovery.stage == unblockingKey {
-		fits = func(v *caller) bool { return v.keeps && v.state == finished }
+		eligible = func(v *caller) bool { return v.keeps && v.state == finished }
 	}
 
 	delay := w.delayOfTurn()
 	for c := range w.p.Clients {
 		calls := w.callsInTurn(c)
 		for k := 0; k < w.perClient && calls > 0; k++ {
-			if v := w.of(c, k); fits(v) {
+			if v := w.of(c, k); eligible(v) {
 				v.state = recovering
 				w.schedule(v, Window{Min: delay, Max: delay})
 				w.working[c]++
@@ -288,7 +288,7 @@ func (w *workload) callInRecovery(v *caller) {
 		return
 	}
 
-	v.key = w.p.ownKey(v.client)
+	v.key = w.p.reservedKey(v.client)
 	wait, lease := uint32(recoveryWait), uint32(recoveryLease)
 	attemptsLeft := 0
 	switch r.stage {
@@ -339,8 +339,8 @@ func (w *workload) maybeRepeatAttempt(v *caller) (scheduled bool) {
 		return false
 	}
 
-	atOnce := w.queue.Now()-t.triedAt <= w.p.recoveryGap()
-	t.repeated = r.turn < w.p.recoveryAttempts() && atOnce && !t.repeated
+	immediate := w.queue.Now()-t.triedAt <= w.p.recoveryGap()
+	t.repeated = r.turn < w.p.recoveryAttempts() && immediate && !t.repeated
 	if t.repeated {
 		delay := w.p.Server.Admission + w.p.Traits.ShortestTimeout/2
 		v.state = recovering

@@ -90,7 +90,7 @@ func TestEveryClientGoesThroughEachOutcome(t *testing.T) {
 	}
 }
 
-func TestClientThatGetsNoLockHoldsUpNoOther(t *testing.T) {
+func TestStuckClientDoesNotBlockOthers(t *testing.T) {
 	p := recovering()
 	p.Rates[fault.WrongSecret] = choice.ProbOne // of the last client
 	phases, broken := watchRecovery(t, &p, &choice.Replay{}, func(*trace.Event) {})
@@ -100,7 +100,7 @@ func TestClientThatGetsNoLockHoldsUpNoOther(t *testing.T) {
 	require.Equal(t, 1, phases[0].outcomes[trace.Busy])
 }
 
-func TestRecoveryReturnsToWhatHadTrouble(t *testing.T) {
+func TestRecoveryRevisitsFailedCalls(t *testing.T) {
 	calm, _ := scenario.Find("calm")
 	failedReleases := 0
 	seedtest.Find(t, 1000, "has a failed release before its recovery phase", func(seed uint64) bool {

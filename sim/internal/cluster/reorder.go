@@ -15,7 +15,7 @@ import (
 // and answered first.
 func (s *servers) maybeReorder(n int16) {
 	pending := s.server.Nodes[n].Proposals
-	if len(pending) < 2 || !s.strikes(fault.Reorder, atNode(n)) {
+	if len(pending) < 2 || !s.maybeInject(fault.Reorder, atNode(n)) {
 		return
 	}
 	i := 1 + s.choose("server.overtaker", len(pending)-1)
@@ -43,7 +43,7 @@ func (s *servers) heldReplySlots() int {
 // maybeHoldBack may delay a reply on connection c, and reports whether it did. If so, the caller must not write the
 // frame; sendHeld writes it later, along with the connection's other delayed replies.
 func (s *servers) maybeHoldBack(c int32, frame []byte) bool {
-	if !s.strikes(fault.HoldReply, s.atConn(c)) {
+	if !s.maybeInject(fault.HoldReply, s.atConn(c)) {
 		return false
 	}
 

@@ -12,14 +12,14 @@ var probeBacklog = probe.New("server.slow-backlog")
 // A slowdown delays each of a node's commits, as a full disk or a noisy neighbor would. Unlike a paused node, a slow
 // node keeps replying, but requests can arrive faster than it commits them. At most one node is slow at a time, and the
 // zero value means none is.
-type slowness struct {
+type slowdown struct {
 	node  int16
 	work  clock.Time // how long each commit takes
 	until clock.Time // when the node returns to normal speed, unless the burst ends first
 }
 
 // active reports whether a node is slow.
-func (s *slowness) active() bool { return s.work != 0 }
+func (s *slowdown) active() bool { return s.work != 0 }
 
 // slowCommitTimes lists the possible durations of a slow commit. At the longest duration, a backlog of just a few
 // requests triggers a client's timeouts.
@@ -31,9 +31,9 @@ var slowCommitTimes = [...]clock.Time{
 // inject the SlowNode fault.
 func (s *servers) drawWorkTime(n int16) Window {
 	if s.healthy || s.queue.Now() >= s.slow.until {
-		s.slow = slowness{}
+		s.slow = slowdown{}
 	}
-	if !s.slow.active() && s.strikes(fault.SlowNode, atNode(n)) {
+	if !s.slow.active() && s.maybeInject(fault.SlowNode, atNode(n)) {
 		s.slowDown(n)
 	}
 
@@ -50,5 +50,5 @@ func (s *servers) slowDown(n int16) {
 	if work == 0 {
 		work = slowCommitTimes[s.choose("server.slow-work", len(slowCommitTimes))]
 	}
-	s.slow = slowness{node: n, work: work, until: s.queue.Now() + s.p.Nemesis.Burst.Max}
+	s.slow = slowdown{node: n, work: work, until: s.queue.Now() + s.p.Nemesis.Burst.Max}
 }

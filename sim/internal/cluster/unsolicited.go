@@ -123,7 +123,7 @@ func (b *byzantine) sendReleaseReply() {
 // answerLeaderCheck implements the ByzantineFalseLeader fault, which the caller has already recorded. A leader check is
 // a no-op release that only the leader can commit, so replying to it immediately makes any node look like the leader.
 // The node then processes the request as usual, so if it really is the leader, the client gets two replies.
-func (b *byzantine) answerCheck(conn int32, check *wire.Message) {
+func (b *byzantine) answerLeaderCheck(conn int32, check *wire.Message) {
 	b.conn = conn
 	b.forged = *check
 	b.forged.Op = oneOf(b, "byzantine.op", wire.OpNotFound, wire.OpReleased)

@@ -44,8 +44,8 @@ type workload struct {
 	working   [trace.MaxClients]int // unfinished callers per client; not maintained once the client is closed
 	retired   []tag                 // tags of recently returned acquires whose requests may still be written
 
-	rest     rest     `state:"unused: only guests have idle periods"`
-	recovery recovery `state:"unused: no scope has a recovery phase"`
+	idle     idleState `state:"unused: only guests have idle periods"`
+	recovery recovery  `state:"unused: no scope has a recovery phase"`
 }
 
 // A caller simulates application code using a client. In each round it waits for a think time, then acquires, holds and
@@ -86,7 +86,7 @@ func (v *caller) isOpenRelease(part int) bool { return v.openReleases()&(1<<part
 func (v caller) isInRound() bool { return v.open != 0 || v.state == holding }
 
 // isBetweenCalls reports whether v has no pending call and is waiting to make its next regular call.
-func (v *caller) isIdle() bool {
+func (v *caller) isBetweenCalls() bool {
 	switch v.state {
 	case thinking, holding, recovering, closing:
 		return true
@@ -109,7 +109,7 @@ func (w *workload) releaseOp(c int, key int16, token uint64) trace.OpID {
 // reset prepares the callers for a new run.
 func (w *workload) reset() {
 	w.retired = w.retired[:0]
-	w.rest = rest{}
+	w.idle = idleState{}
 	w.recovery = recovery{}
 	w.perClient = w.p.allCallers()
 	w.all = state.Resize(w.all, w.p.Clients*w.perClient)
@@ -144,7 +144,7 @@ func (w *workload) schedule(v *caller, delay Window) { w.arm(w.slotOf(v), delay)
 func (w *workload) act(v *caller) {
 	// During an idle period, callers finish their current rounds but do not start new ones or close their clients.
 	if v.state == thinking || v.state == closing {
-		if postponed := w.postponeForRest(v); postponed {
+		if postponed := w.postponeForIdle(v); postponed {
 			return
 		}
 	}
@@ -272,7 +272,7 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *a
 		lease = v.lease
 		wait = w.p.Traits.Wire.Wait(wait)
 	}
-	w.rest.noteAcquire(wait, v.lease)
+	w.idle.noteAcquire(wait, v.lease)
 	v.state = acquiring
 	v.open |= 1 << trace.PartAcquire
 	v.returned, v.written, v.cancelledBy = 0, false, fault.None
@@ -336,12 +336,12 @@ func (w *workload) maybeCancelLate(v *caller) {
 // whether v will also start concurrent releases, cancel a release, or release again after they all return.
 func (w *workload) endHold(v *caller) {
 	p := &w.p.Workload
-	if w.recovery.isUnderWay() { // Inject no caller faults during recovery.
+	if w.recovery.inProgress() { // Inject no caller faults during recovery.
 		v.state = releasing
 		w.release(v, trace.PartRelease, fault.None)
 		return
 	}
-	if w.strikes(fault.Forget, nowhere) {
+	if w.maybeInject(fault.Forget, noTarget) {
 		w.endRound(w.keepForRecovery(v, true), p.Think)
 		return
 	}
@@ -379,7 +379,7 @@ func (w *workload) release(v *caller, part int, f fault.Fault) {
 	in.Token = v.token
 
 	// An event can record only one fault, so DoneContext applies only to regular releases.
-	if f == fault.None && !w.recovery.isUnderWay() && w.draws(fault.DoneContext) {
+	if f == fault.None && !w.recovery.inProgress() && w.draws(fault.DoneContext) {
 		f = fault.DoneContext
 		w.endContext(v, in)
 	}
@@ -443,7 +443,7 @@ func (w *workload) completed(c int, result *adapter.Effect) {
 	e.Token = result.Token
 	e.Lease = result.Lease
 	e.Deadline = result.Valid // the grant's remaining validity, according to the client
-	e.Tries = result.Tries
+	e.Attempts = result.Attempts
 	if v != nil && result.Outcome == trace.Granted && result.Lease == 0 {
 		// Reporting the lease is optional. Default to the requested lease, which is what the server grants.
 		e.Lease = v.lease
@@ -455,8 +455,8 @@ func (w *workload) completed(c int, result *adapter.Effect) {
 
 	v.open &^= 1 << part
 	v.returned |= 1 << part
-	if hadTrouble(result.Outcome) {
-		w.noteTrouble(v)
+	if callFailed(result.Outcome) {
+		w.noteFailedKey(v)
 	}
 	if part == trace.PartAcquire {
 		w.acquireReturned(v, result)
@@ -501,7 +501,7 @@ func (w *workload) beginHold(v *caller, token uint64) {
 	w.nemesis.countGrant()
 
 	switch {
-	case w.recovery.isUnderWay():
+	case w.recovery.inProgress():
 		w.holdInRecovery(v, mayRelease)
 	case mayRelease:
 		w.schedule(v, w.p.Workload.Hold)
@@ -517,7 +517,7 @@ func (w *workload) releaseReturned(v *caller, outcome trace.Outcome) {
 		return
 	}
 	if !v.willRepeat {
-		if hadTrouble(outcome) {
+		if callFailed(outcome) {
 			v = w.keepForRecovery(v, false)
 		}
 		w.endRound(v, w.p.Workload.Think)
@@ -564,7 +564,7 @@ func (w *workload) backOff(v *caller, outcome trace.Outcome) {
 func (w *workload) endRound(v *caller, delay Window) {
 	v.joins = 0
 	v.repeating = false
-	w.rest.busyAt = w.queue.Now()
+	w.idle.busyAt = w.queue.Now()
 	if !w.hasWork(v) || w.clients.all[v.client].closing {
 		w.finish(v)
 		return
@@ -601,7 +601,7 @@ func (w *workload) scheduleClose(v *caller) {
 
 // crashed abandons client c's pending calls and held locks after a crash. Its callers move on to their next round.
 func (w *workload) crashed(c int) {
-	w.recovery.clients[c] = trouble{}
+	w.recovery.clients[c] = clientRecovery{}
 	for k := range w.perClient {
 		v := w.of(c, k)
 		v.returned, v.keeps = 0, false // The restarted process knows nothing about earlier calls and grants.
@@ -623,7 +623,7 @@ func (w *workload) closeClient(c int, f fault.Fault) {
 		w.expectWorkUntil(w.queue.Now() + 2*clock.Time(w.p.Workload.LeaseMax)*clock.Millisecond)
 	}
 	for k := range w.perClient {
-		if v := w.of(c, k); v.isIdle() {
+		if v := w.of(c, k); v.isBetweenCalls() {
 			w.stopCaller(v)
 		}
 	}
@@ -647,7 +647,7 @@ func (w *workload) closeClient(c int, f fault.Fault) {
 // stopCaller stops v, which is between calls, because its client is closing. Under the CallAfterClose fault, v instead
 // makes one more call: a release if it holds a lock, or an acquire otherwise.
 func (w *workload) stopCaller(v *caller) {
-	if !w.strikes(fault.CallAfterClose, nowhere) {
+	if !w.maybeInject(fault.CallAfterClose, noTarget) {
 		w.stop(v)
 		return
 	}
@@ -680,7 +680,7 @@ func (w *workload) copyFrom(src *workload) {
 	w.all = append(w.all[:0], src.all...)
 	w.retired = append(w.retired[:0], src.retired...)
 	w.perClient, w.working = src.perClient, src.working
-	w.rest, w.recovery = src.rest, src.recovery
+	w.idle, w.recovery = src.idle, src.recovery
 }
 
 // encode appends the workload's state for the model checker. It includes a caller's key, lease and token only while

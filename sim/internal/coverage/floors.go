@@ -42,15 +42,15 @@ func Floor(s spec.Spec, probe string) (seeds uint64) {
 // ignores the first 40 runs to allow for chance. It is 0 if the scenario's fault rarely shows up in a history, or if s
 // overrides sizes or faults. With a single caller, for example, grants can never overlap.
 func RejectionsFloor(s spec.Spec, faultyRuns uint64) uint64 {
-	const share, spared = 10, 40
+	const oneIn, ignoredRuns = 10, 40
 	measured := spec.Spec{Scenario: s.Scenario, Client: s.Client, Driver: s.Driver, Checks: s.Checks, Known: s.Known}
 	if s != measured || !s.Checks.Has(spec.CheckLinearizability) {
 		return 0
 	}
-	if one, ok := scenario.Find(s.Scenario); ok && !one.Breaks.Row().Shows {
+	if one, ok := scenario.Find(s.Scenario); ok && !one.Breaks.Row().VisibleToCallers {
 		return 0
 	}
-	return (max(faultyRuns, spared) - spared) / share
+	return (max(faultyRuns, ignoredRuns) - ignoredRuns) / oneIn
 }
 
 // common is the floor for all probes not listed in rare. Each of these probes was hit in at least 80 of 30,000 runs.

@@ -14,7 +14,7 @@ import (
 )
 
 // A lane release may get N because of an earlier try whose write has not been reported yet (rule resent-n).
-func TestRecorderCountsUnreportedTry(t *testing.T) {
+func TestRecorderCountsUnreportedAttempt(t *testing.T) {
 	var r Recorder
 	r.Start(&trace.Header{})
 	r.Observe(&trace.Event{Kind: trace.FrameWritten, Conn: 1, Frame: wire.OpRelease, Token: 7})
@@ -22,7 +22,7 @@ func TestRecorderCountsUnreportedTry(t *testing.T) {
 	r.Observe(&trace.Event{Kind: trace.ReplyRead, Conn: 2, Frame: wire.OpNotFound, Token: 7})
 
 	require.Len(t, r.History().Ops, 1)
-	require.EqualValues(t, 2, r.History().Ops[0].Tries)
+	require.EqualValues(t, 2, r.History().Ops[0].Attempts)
 }
 
 func TestRecorderAssumesNoPolicy(t *testing.T) {
@@ -41,7 +41,7 @@ func TestRecorderAssumesNoPolicy(t *testing.T) {
 	} {
 		var got []string
 		for _, op := range record(t, script).Ops {
-			got = append(got, fmt.Sprint(op.Outcome, op.Tries))
+			got = append(got, fmt.Sprint(op.Outcome, op.Attempts))
 		}
 		require.Equal(t, want, strings.Join(got, ", "), script)
 	}
@@ -83,7 +83,7 @@ func TestLateGrantReturnsWithItsFirstCopy(t *testing.T) {
 // A call that reports an expired lease counts as one attempt, whatever becomes of its unfinished writes.
 func TestExpiredLeaseCountsOneAttempt(t *testing.T) {
 	h := record(t, "release write write write N lease-expired unsent unsent")
-	require.EqualValues(t, 1, h.Ops[0].Tries)
+	require.EqualValues(t, 1, h.Ops[0].Attempts)
 }
 
 func TestHistoryNamesEveryKey(t *testing.T) {

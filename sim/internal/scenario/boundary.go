@@ -19,7 +19,7 @@ var (
 		Auth: backoff(23, 62), Broken: backoff(24, 66), Lost: backoff(25, 70), Own: backoff(12, 900)}
 )
 
-// backoff returns a back-off with the given base and cap in milliseconds.
+// backoff returns a backoff with the given base and cap in milliseconds.
 func backoff(base, limit time.Duration) demux.Backoff {
 	return demux.Backoff{Base: base * ms, Cap: limit * ms}
 }
@@ -44,7 +44,7 @@ func boundaryValues(p *builder) {
 // longDurations draws durations up to the maximum that the protocol and the options allow. Virtual time is free.
 func longDurations(p *builder) {
 	const hour, day = time.Hour, 24 * time.Hour
-	p.shipped = false // The default heartbeat would fire thousands of times during one wait.
+	p.defaultOptions = false // The default heartbeat would fire thousands of times during one wait.
 	w := &p.Workload
 	o := &p.Core
 	w.WaitsMax = oneOf[uint32](p, "scenario.slow-wait", millisMax, lineFeedMillis, w.WaitsMax)
@@ -69,7 +69,7 @@ func longDurations(p *builder) {
 	p.QuiescentIn = 365 * day
 }
 
-// equalBackoffs returns the same back-off for every cause.
+// equalBackoffs returns the same backoff for every cause.
 func equalBackoffs(base, limit time.Duration) demux.Backoffs {
 	b := demux.Backoff{Base: base, Cap: limit}
 	return demux.Backoffs{Moved: b, NoLeader: b, NotActive: b, Auth: b, Broken: b, Lost: b, Own: b}

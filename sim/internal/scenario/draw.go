@@ -30,15 +30,15 @@ type builder struct {
 
 	adapter *adapter.Adapter // adapter for the client under test
 
-	keys    int // number of keys; fit builds Params.Keys from this and keyName
-	keyName func(i int) string
-	breaks  fault.Fault // see Scenario.Breaks
-	density uint16      // probability that any given fault is enabled in this run
-	extreme bool        // the run uses boundary values
-	long    bool        // this is one of the few long runs that dominate a sweep's time
-	shipped bool        // replace the drawn client options with defaults; see useDefaultOptions
-	crowded bool        // keep hundreds of callers even if the client is slow; see crowd
-	patient bool        // keep all waits long even if the client is slow; see patientCallers
+	keys           int // number of keys; fit builds Params.Keys from this and keyName
+	keyName        func(i int) string
+	breaks         fault.Fault // see Scenario.Breaks
+	density        uint16      // probability that any given fault is enabled in this run
+	extreme        bool        // the run uses boundary values
+	long           bool        // this is one of the few long runs that dominate a sweep's time
+	defaultOptions bool        // replace the drawn client options with defaults; see useDefaultOptions
+	crowded        bool        // keep hundreds of callers even if the client is slow; see crowd
+	patient        bool        // keep all waits long even if the client is slow; see patientCallers
 
 	exactKeys bool // the keys work with every client and need no sanitizing
 }

@@ -98,8 +98,8 @@ func CheckFaults(s spec.Spec, a *adapter.Adapter) error {
 	isSupported := func(f fault.Fault) bool { return meets(&traits, a, f.Row().Needs) }
 
 	for g := range fault.Groups {
-		if given.ByGroup[g] != 0 && !slices.ContainsFunc(g.Ways(), isSupported) {
-			return fmt.Errorf("the fault %v cannot apply to this client: it needs %s", g, g.Ways()[0].Row().Needs)
+		if given.ByGroup[g] != 0 && !slices.ContainsFunc(g.PrimaryFaults(), isSupported) {
+			return fmt.Errorf("the fault %v cannot apply to this client: it needs %s", g, g.PrimaryFaults()[0].Row().Needs)
 		}
 	}
 	selected, isSingle := Find(s.Scenario)
@@ -183,7 +183,7 @@ func spreadRate(p *builder, g fault.Group, r spec.Rate, rates map[fault.Fault]sp
 	chosen := fault.None
 	if r != 0 {
 		r = drawnRate(p, g.String(), r)
-		chosen = oneOf(p, choice.ScenarioPrefix+g.String()+"-way", g.Ways()...)
+		chosen = oneOf(p, choice.ScenarioPrefix+g.String()+"-way", g.PrimaryFaults()...)
 	}
 
 	for f := range fault.All {

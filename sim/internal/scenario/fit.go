@@ -203,8 +203,8 @@ func limitIdleTime(p *builder) {
 	}
 	w.Hold.Max = min(w.Hold.Max, limit/4)
 	// Some of our client's default timeouts exceed the limit, so keep bursts long enough to trigger them. This is cheap
-	// because its back-off quickly grows to seconds.
-	if !p.shipped {
+	// because its backoff quickly grows to seconds.
+	if !p.defaultOptions {
 		limitBurst(p, limit)
 	}
 	p.Nemesis.Every.Max = min(p.Nemesis.Every.Max, limit/8)

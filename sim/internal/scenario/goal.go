@@ -58,8 +58,8 @@ var (
 	orphanReleased = Milestone{"a client releases a grant no caller received", func(e *trace.Event) bool {
 		return e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease && !e.LeaderCheck && e.Op == 0
 	}}
-	resentInVain = Milestone{"a release ends Indeterminate after several attempts", func(e *trace.Event) bool {
-		return indeterminate.Is(e) && e.Tries > 1
+	retriesExhausted = Milestone{"a release ends Indeterminate after several attempts", func(e *trace.Event) bool {
+		return indeterminate.Is(e) && e.Attempts > 1
 	}}
 )
 
@@ -75,7 +75,7 @@ func reads(frame wire.Op, text string) Milestone {
 	return Milestone{text, func(e *trace.Event) bool { return e.Kind == trace.ReplyRead && e.Frame == frame }}
 }
 
-func strikes(f fault.Fault) Milestone {
+func injected(f fault.Fault) Milestone {
 	return Milestone{fmt.Sprint(f, " is injected"), func(e *trace.Event) bool { return e.Fault == f }}
 }
 

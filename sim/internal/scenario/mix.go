@@ -12,10 +12,10 @@ func Mixed(seed uint64) string {
 	const goldenRatio = 0x9e3779b97f4a7c15 // 2^64 divided by the golden ratio
 	n := seed * goldenRatio >> 58          // Fibonacci hashing into 0..63
 	for i := range All {
-		if n < All[i].share {
+		if n < All[i].weight {
 			return All[i].Name
 		}
-		n -= All[i].share
+		n -= All[i].weight
 	}
 	panic("scenario: the mix weights do not add up to 64")
 }

@@ -14,8 +14,8 @@ func TestMixHasEveryScenario(t *testing.T) {
 			runs[Mixed(i*every)]++
 		}
 		for _, s := range All {
-			require.InDelta(t, 100*s.share, runs[s.Name], 20, s.Name)
-			require.Positive(t, s.share, s.Name)
+			require.InDelta(t, 100*s.weight, runs[s.Name], 20, s.Name)
+			require.Positive(t, s.weight, s.Name)
 		}
 	}
 }

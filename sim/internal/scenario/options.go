@@ -38,7 +38,7 @@ func useDefaultOptions(p *builder) {
 // ReplyStallMax. To keep replies flowing, callers spread their work over about a minute, at roughly two acquires per
 // second per client.
 func stragglers(p *builder) {
-	mostlyAlone(p)
+	isolateFaults(p)
 	p.Rates[fault.HoldReply] = oneIn(64)
 	p.Server.HoldReply = window(0, logUniform(p, "scenario.stragglers-for", 16*time.Second, 128*time.Second))
 

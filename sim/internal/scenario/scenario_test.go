@@ -66,7 +66,7 @@ func TestDrawsReplay(t *testing.T) {
 	})
 }
 
-// Crowds and stragglers both call mostlyAlone. TestDrawsReplay has too few seeds to combine them reliably.
+// Crowds and stragglers both call isolateFaults. TestDrawsReplay has too few seeds to combine them reliably.
 func TestCrowdWithStragglersRepeatsNoDraw(t *testing.T) {
 	s, _ := Find("capacity")
 	var draws []choice.Draw

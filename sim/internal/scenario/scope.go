@@ -31,7 +31,7 @@ var Scopes = [...]Scenario{
 		Goal:  Goal{unsent, steppedDown, dialed, granted},
 		About: "A write of two acquires is cut short or fails, and the leader changes once."},
 	{Name: "handshake", draw: handshake,
-		Goal:  Goal{strikes(fault.BadChallenge), dialed, granted},
+		Goal:  Goal{injected(fault.BadChallenge), dialed, granted},
 		About: "A late, missing or malformed challenge, a rejected secret, and a node that is not the leader."},
 	{Name: "orphan", draw: orphan,
 		Goal:  Goal{queued, indeterminate, orphanReleased},
@@ -40,22 +40,22 @@ var Scopes = [...]Scenario{
 		Goal:  Goal{forged, granted},
 		About: "Two acquires, and one forged or lost reply."},
 	{Name: "one-connection", draw: oneConnection,
-		Goal:  Goal{strikes(fault.ShortWrite), indeterminate, granted},
+		Goal:  Goal{injected(fault.ShortWrite), indeterminate, granted},
 		About: "One connection, two acquires: cancelled, reset, or cut at any byte."},
 	{Name: "two-keys", draw: twoKeys,
 		Goal:  Goal{forged, locks(1), locks(0), granted},
 		About: "Two acquires on one connection, each for one of two keys, and one forged or lost reply."},
 	{Name: "overtaking", draw: overtaking,
-		Goal:  Goal{strikes(fault.Reorder), locks(1), locks(0), granted},
+		Goal:  Goal{injected(fault.Reorder), locks(1), locks(0), granted},
 		About: "Requests for two keys that commit in any order, and replies that overtake each other afterwards."},
 	{Name: "overdue", draw: overdue,
-		Goal:  Goal{strikes(fault.HoldReply), indeterminate, orphanReleased},
+		Goal:  Goal{injected(fault.HoldReply), indeterminate, orphanReleased},
 		About: "Replies that are on time, overdue or too late, with a heartbeat on a waiter's connection."},
 	{Name: "leader-change", Large: true, draw: leaderChange,
 		Goal:  Goal{granted, steppedDown, granted},
 		About: "Two clients compete for one key and may cancel, and the leader changes once."},
 	{Name: "late-grant", Large: true, draw: lateGrant,
-		Goal:  Goal{strikes(fault.Unsolicited), orphanReleased, granted},
+		Goal:  Goal{injected(fault.Unsolicited), orphanReleased, granted},
 		About: "A late or unsolicited grant, callers that cancel, and the release lane."},
 	{Name: "replies", Large: true, draw: replies,
 		Goal:  Goal{forged, granted},
@@ -67,10 +67,10 @@ var Scopes = [...]Scenario{
 		Goal:  Goal{notified, granted},
 		About: "Two leader notices, right or wrong, and a connection reset."},
 	{Name: "deadlines", draw: deadlines,
-		Goal:  Goal{strikes(fault.Deadline), indeterminate, granted},
+		Goal:  Goal{injected(fault.Deadline), indeterminate, granted},
 		About: "Deadlines that pass at any stage, a wait that ends together with a lease, and a connection reset."},
 	{Name: "reconnects", draw: reconnects,
-		Goal:  Goal{strikes(fault.Reset), resentInVain, granted},
+		Goal:  Goal{injected(fault.Reset), retriesExhausted, granted},
 		About: "One caller, a faulty handshake, and enough resets to exhaust a release's attempts."},
 	{Name: "leader-changes", Large: true, draw: leaderChanges,
 		Goal:  Goal{steppedDown, steppedDown, granted},
@@ -103,7 +103,7 @@ func bounded(p *builder, callers int) {
 	p.Core.MaxHeld = 4
 	p.Core.MaxClosing = 1
 	p.Core.ConnectTimeout = time.Second
-	// Use a single back-off, because each distinct delay multiplies the state space. 400 ms allows three dials per
+	// Use a single backoff, because each distinct delay multiplies the state space. 400 ms allows three dials per
 	// request.
 	p.Core.Backoff = equalBackoffs(400*ms, 400*ms)
 
@@ -123,7 +123,7 @@ func bounded(p *builder, callers int) {
 	p.Server.QueueMax = 16 // kept small because the checker allows one TimerLag per waiter
 }
 
-// quickRedial shortens the back-off after a redirect or cancellation. The client then reconnects while the callers and
+// quickRedial shortens the backoff after a redirect or cancellation. The client then reconnects while the callers and
 // the nemesis are still active, so they can disturb the second connection too.
 func quickRedial(p *builder) {
 	p.Core.Backoff.Moved = backoff(10, 1000)

@@ -109,7 +109,7 @@ func base(p *builder) {
 	p.density = oneOf[uint16](p, "scenario.density", choice.ProbOne/2, choice.ProbOne/2, choice.ProbOne/8)
 
 	// Only our client can be tuned. Other clients always run with their own options.
-	p.shipped = p.adapter.Tuned && p.rarely("scenario.default-options", 3)
+	p.defaultOptions = p.adapter.Tuned && p.rarely("scenario.default-options", 3)
 }
 
 // swarm enables a random subset of all faults.

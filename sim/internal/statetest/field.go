@@ -28,9 +28,9 @@ type mark struct {
 }
 
 // A requirement lists the conditions a marked field must still meet, depending on the mark's reason.
-type demand struct{ copied, unshared, detail bool }
+type requirement struct{ copied, unshared, detail bool }
 
-var demands = map[string]demand{
+var requirements = map[string]requirement{
 	"own":     {},
 	"scratch": {},
 	"config":  {copied: true},
@@ -104,7 +104,7 @@ func (a *Audit) Problems() []string {
 
 	//lint:sorted the lines are sorted below
 	for name, m := range a.marks {
-		if d, ok := demands[m.reason]; !ok || d.detail && m.detail == "" {
+		if d, ok := requirements[m.reason]; !ok || d.detail && m.detail == "" {
 			lines = append(lines, fmt.Sprintf("%s has the mark %q, which is unknown or lacks details", name, m.reason))
 		} else if !needed[m] {
 			lines = append(lines, name+" has a stale mark: it is copied and encoded")
@@ -116,9 +116,9 @@ func (a *Audit) Problems() []string {
 
 // problem describes what is wrong with the leaf field f, or returns "" if nothing is.
 func (f *field) problem() string {
-	d, reason := demand{copied: true, unshared: true}, ""
+	d, reason := requirement{copied: true, unshared: true}, ""
 	if f.mark != nil {
-		d, reason = demands[f.mark.reason], f.mark.reason
+		d, reason = requirements[f.mark.reason], f.mark.reason
 	}
 
 	switch {

@@ -28,11 +28,11 @@ type Audit struct {
 	copy         func()
 	encode       func(dst []byte) []byte
 
-	root    *field
-	marks   map[string]*mark // keyed by "type.field"
-	samples int
-	route   []int // index path from state to the value being visited; see child
-	lent    int   // number of slices on the route that visitElements temporarily replaced
+	root     *field
+	marks    map[string]*mark // keyed by "type.field"
+	samples  int
+	route    []int // index path from state to the value being visited; see child
+	replaced int   // number of slices on the route that visitElements temporarily replaced
 }
 
 // New returns an Audit for state. The audit uses clone as its copy destination and overwrites it.
@@ -110,8 +110,8 @@ func (a *Audit) visitElements(f *field, v reflect.Value) {
 	element := f.element(0, "[]")
 	scratch := f.mark != nil && f.mark.reason == "scratch"
 	if v.Kind() == reflect.Slice && (v.Len() == 0 || scratch) && v.CanSet() && a.thorough() {
-		a.lent++
-		defer func() { a.lent-- }()
+		a.replaced++
+		defer func() { a.replaced-- }()
 		defer v.Set(snapshot(v))
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 	}
@@ -132,7 +132,7 @@ func (a *Audit) examine(f *field, v reflect.Value) {
 		copied, shared := a.changesCopy(v, other)
 		f.encoded = f.encoded || encoded
 		f.copied = f.copied || copied
-		f.shared = f.shared || shared && (f.mark == nil || a.lent == 0) // a marked slice may always be empty
+		f.shared = f.shared || shared && (f.mark == nil || a.replaced == 0) // a marked slice may always be empty
 	}
 }
 

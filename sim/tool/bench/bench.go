@@ -50,7 +50,7 @@ type Options struct {
 type Row struct {
 	// Outage is the scenario name. To reproduce one of the runs, use this scenario with a seed less than Runs.
 	Outage string `json:"outage"`
-	Figures
+	Metrics
 	// Broken lists the sorted IDs of the rules and guarantees the client violated. It includes "quiescence" if the
 	// client was still busy long after the callers stopped. Violations may make the metrics look better than they
 	// should.
@@ -96,7 +96,7 @@ func Run(ctx context.Context, o Options) ([]Row, error) {
 
 func (r *Row) add(m *measurement) {
 	r.Outage = m.Result.Scenario
-	r.Figures.add(m.Figures)
+	r.Metrics.add(m.Metrics)
 	for i := range m.Result.Score.Broken.All {
 		r.Broken = append(r.Broken, i.String())
 	}
@@ -164,7 +164,7 @@ type job struct {
 // A measurement is the result of a job.
 type measurement struct {
 	Result  sim.Result
-	Figures Figures
+	Metrics Metrics
 }
 
 func init() {
@@ -195,7 +195,7 @@ func (j job) Run(r, _ *worker.Runner) any {
 	if err != nil {
 		panic(err) // The Spec is valid.
 	}
-	return measurement{Result: res, Figures: m.finish()}
+	return measurement{Result: res, Metrics: m.finish()}
 }
 
 // tolerated lists the violations that do not prevent a run from being measured: broken rules and hung calls. Busy loops

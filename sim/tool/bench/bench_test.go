@@ -74,7 +74,7 @@ func changes(t *testing.T, before, after string) (found []string) {
 }
 
 // A figure that gets clearly better fails too, or a later change could lose the gain without notice.
-func TestCoreKeepsItsFigures(t *testing.T) {
+func TestCoreMatchesBaseline(t *testing.T) {
 	if !*update {
 		long.Only(t) // It runs the whole benchmark.
 	}
@@ -99,26 +99,26 @@ func TestCoreKeepsItsFigures(t *testing.T) {
 }
 
 func TestGuardIgnoresOnlyNoise(t *testing.T) {
-	table := func(change func(*Figures)) string {
-		f := Figures{
+	table := func(change func(*Metrics)) string {
+		f := Metrics{
 			Runs: 10, Acquires: 10_000, Grants: 9000, Unanswered: 500, Expired: 50, Pauses: time.Minute, Dials: 90,
 		}
 		change(&f)
 		var b strings.Builder
-		require.NoError(t, WriteTable(&b, []Row{{Outage: "x", Figures: f}}))
+		require.NoError(t, WriteTable(&b, []Row{{Outage: "x", Metrics: f}}))
 		return b.String()
 	}
-	before := table(func(*Figures) {})
-	require.Empty(t, changes(t, before, table(func(f *Figures) { f.Grants, f.Expired = 8900, 60 })))
+	before := table(func(*Metrics) {})
+	require.Empty(t, changes(t, before, table(func(f *Metrics) { f.Grants, f.Expired = 8900, 60 })))
 
-	for want, change := range map[string]func(*Figures){
-		"x, grants/s: 28, was 30: WORSE":      func(f *Figures) { f.Acquires, f.Grants = 9400, 8400 },
-		"x, no lock: 1300, was 1000: WORSE":   func(f *Figures) { f.Acquires = 10_300 },
-		"x, unanswered: 300, was 500: better": func(f *Figures) { f.Unanswered = 300 },
-		"x, hung: 1, was 0: WORSE":            func(f *Figures) { f.Hung = 1 },
-		"x, expired: 80, was 50: WORSE":       func(f *Figures) { f.Expired = 80 },
-		"x, pause: 7.5, was 6: WORSE":         func(f *Figures) { f.Pauses = 75 * time.Second },
-		"x, dials: 12, was 9: WORSE":          func(f *Figures) { f.Dials = 120 },
+	for want, change := range map[string]func(*Metrics){
+		"x, grants/s: 28, was 30: WORSE":      func(f *Metrics) { f.Acquires, f.Grants = 9400, 8400 },
+		"x, no lock: 1300, was 1000: WORSE":   func(f *Metrics) { f.Acquires = 10_300 },
+		"x, unanswered: 300, was 500: better": func(f *Metrics) { f.Unanswered = 300 },
+		"x, hung: 1, was 0: WORSE":            func(f *Metrics) { f.Hung = 1 },
+		"x, expired: 80, was 50: WORSE":       func(f *Metrics) { f.Expired = 80 },
+		"x, pause: 7.5, was 6: WORSE":         func(f *Metrics) { f.Pauses = 75 * time.Second },
+		"x, dials: 12, was 9: WORSE":          func(f *Metrics) { f.Dials = 120 },
 	} {
 		require.Equal(t, []string{want}, changes(t, before, table(change)))
 	}
@@ -153,7 +153,7 @@ func TestMeter(t *testing.T) {
 	} {
 		m.observe(&e)
 	}
-	want := Figures{
+	want := Metrics{
 		Runs: 1, Acquires: 6, Grants: 2, Unanswered: 2, Hung: 2, Locks: 2, Expired: 1, Pauses: 26 * s, Dials: 1,
 	}
 	require.Equal(t, want, m.finish())
@@ -173,14 +173,14 @@ func TestMeterTellsDenialsFromFailures(t *testing.T) {
 		m.observe(&e)
 	}
 	// Without any grant, the pause is the whole run.
-	require.Equal(t, Figures{Runs: 1, Acquires: 2, Unanswered: 1, Pauses: scenario.OutageCallsEnd}, m.finish())
+	require.Equal(t, Metrics{Runs: 1, Acquires: 2, Unanswered: 1, Pauses: scenario.OutageCallsEnd}, m.finish())
 }
 
-func TestEveryFigureIsSummed(t *testing.T) {
-	one := Figures{1, 2, 3, 4, 5, 6, 7, 8, 9}
+func TestEveryMetricIsSummed(t *testing.T) {
+	one := Metrics{1, 2, 3, 4, 5, 6, 7, 8, 9}
 	sum := one
 	sum.add(one)
-	require.Equal(t, Figures{2, 4, 6, 8, 10, 12, 14, 16, 18}, sum)
+	require.Equal(t, Metrics{2, 4, 6, 8, 10, 12, 14, 16, 18}, sum)
 }
 
 // The simulator adapts most scenarios to a client that is slow, a real process, or on wire 0.4. That would make the

@@ -139,7 +139,7 @@ func (f *File) parsePreemption(value string) error {
 	if m == nil {
 		return errors.New(`not "preemption NUMBER sync|other FUNCTION in CALLER PASSED PASSED"`)
 	}
-	p := Preemption{Sync: m[2] == "sync", Place: adapter.Place{Function: m[3], Caller: m[4]}}
+	p := Preemption{Sync: m[2] == "sync", PreemptionPoint: adapter.PreemptionPoint{Function: m[3], Caller: m[4]}}
 	p.Number, _ = strconv.Atoi(m[1]) // Already validated by preemptionLine.
 	p.Passed, _ = strconv.Atoi(m[5])
 	p.PassedAnyCaller, _ = strconv.Atoi(m[6])

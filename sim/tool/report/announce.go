@@ -34,7 +34,7 @@ func (a *Announcer) Update(total *sweep.Chunk) {
 			continue
 		}
 		o := total.Violations[id]
-		share, _ := total.Known.Share(id)
+		share, _ := total.Known.Percentage(id)
 		where := fmt.Sprintf("%s of %s so far, over three times the expected %v",
 			FormatNumber(o.Runs), Plural(total.Seeds, "seed"), share)
 		command := ruleCommand(total, id, o.FirstSeed)

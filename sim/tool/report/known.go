@@ -24,12 +24,12 @@ func violationRows(c *sweep.Chunk) []row {
 	var known, unseen, fresh []row
 	for _, id := range c.ViolationIDs() {
 		o := c.Violations[id]
-		text := fmt.Sprintf("%s=%v in %s, first in seed %d", id, c.Share(id), Plural(o.Runs, "seed"), o.FirstSeed)
+		text := fmt.Sprintf("%s=%v in %s, first in seed %d", id, c.Percentage(id), Plural(o.Runs, "seed"), o.FirstSeed)
 		switch {
 		case c.TooFrequent(id):
-			share, _ := c.Known.Share(id)
+			share, _ := c.Known.Percentage(id)
 			why := "over three times the expected " + share.String()
-			if c.Share(id) <= 3*share {
+			if c.Percentage(id) <= 3*share {
 				why += " in one directory"
 			}
 			command := ruleCommand(c, id, o.FirstSeed)

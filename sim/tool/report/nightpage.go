@@ -14,7 +14,7 @@ import (
 )
 
 // sweepPageData is the data that night.js renders as the sweep report.
-type nightData struct {
+type sweepPageData struct {
 	Builds     []sim.Hash    `json:"builds"` // latest build of each client
 	Began      string        `json:"began"`  // sentence giving the start time of the latest sweep
 	Total      sweep.Sum     `json:"total"`  // totals across all sweeps of Builds, excluding findings
@@ -57,7 +57,7 @@ const runPagesMax = 20
 // page for each of the first 20 findings.
 func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{Title: "ticketsim: sweep report"}
-	data := nightData{JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed, Began: r.whenText()}
+	data := sweepPageData{JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed, Began: r.whenText()}
 
 	sum := &data.Total
 	var clients []string

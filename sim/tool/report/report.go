@@ -49,21 +49,21 @@ type Report struct {
 // If nightlyID is not empty, the report covers only the clients swept in that nightly run, and only that run must be
 // complete. This keeps a retired client's old results from affecting every future report. If no sweep has that ID, the
 // report covers all clients and includes a Gap with only the ID set.
-func New(night string, all ...*sweep.Results) *Report {
-	r := &Report{Night: night}
-	hasNight := func(results *sweep.Results) bool { return results.HasNight(night) }
+func New(nightlyID string, all ...*sweep.Results) *Report {
+	r := &Report{Night: nightlyID}
+	hasNight := func(results *sweep.Results) bool { return results.HasNightlyID(nightlyID) }
 	anyHasNight := slices.ContainsFunc(all, hasNight)
-	if night != "" && !anyHasNight {
-		r.Gaps = []sweep.Gap{{Night: night}}
+	if nightlyID != "" && !anyHasNight {
+		r.Gaps = []sweep.Gap{{NightlyID: nightlyID}}
 	}
 
 	for _, results := range all {
-		if night != "" {
+		if nightlyID != "" {
 			if anyHasNight && !hasNight(results) {
 				r.LeftOut = append(r.LeftOut, results.Client().ClientName())
 				continue
 			}
-			results.SetNight(night)
+			results.SetNightlyID(nightlyID)
 		}
 		if began := results.Began(); began.After(r.Began) {
 			r.Began = began

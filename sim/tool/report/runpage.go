@@ -27,8 +27,8 @@ type Run struct {
 // The latency plot is drawn for runs with at least plotOpsMin operations, and Porcupine's visualization for runs with
 // at most visualizationOpsMax.
 const (
-	plotOpsMin    = 100
-	pictureOpsMax = 2000
+	plotOpsMin          = 100
+	visualizationOpsMax = 2000
 )
 
 // Explain replays files on s and collects the content of a page. Pass either one file, or a shrunk file followed by
@@ -53,7 +53,7 @@ func Explain(s *sweep.Session, files ...*replay.File) *Run {
 	if len(h.Ops) >= plotOpsMin {
 		r.plot = marks.plot(h, failure)
 	}
-	if len(h.Ops) > 0 && len(h.Ops) <= pictureOpsMax &&
+	if len(h.Ops) > 0 && len(h.Ops) <= visualizationOpsMax &&
 		checker.New().Visualize(&history, h, checker.Check(h)) == nil {
 		r.History = history.String()
 	}

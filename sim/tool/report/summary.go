@@ -130,7 +130,7 @@ func historyRows(counts summary.Counts) []row {
 	var items []string
 	var total uint64
 	for _, name := range summary.HistoryNames {
-		if counts[name] > 0 && name != summary.SelfTest {
+		if counts[name] > 0 && name != summary.FaultyServer {
 			items = append(items, adjective(counts[name], cmp.Or(historyPhrases[name], name)))
 			total += counts[name]
 		}

@@ -121,7 +121,7 @@ func TestNewHitLeavesFileThatPasses(t *testing.T) {
 	}
 }
 
-func TestDamagedFileIsNoCommand(t *testing.T) {
+func TestDamagedFileIsNotOfferedForReplay(t *testing.T) {
 	dir, found := withFinding(t)
 	require.NoError(t, os.WriteFile(found.ReplayFile, []byte("junk\n"), 0o666))
 	findings := busy.night(t, t.Context(), dir, Range{To: 10})

@@ -57,8 +57,8 @@ func (s *Sum) ViolationIDs() []string { return slices.Sorted(maps.Keys(s.Violati
 
 // Share returns the percentage of seeds in which the given violation occurred, rounded up to a tenth of a percent. s
 // must not be empty.
-func (s *Sum) Share(id string) spec.Share {
-	return spec.Share((1000*s.Violations[id].Runs + s.Seeds - 1) / s.Seeds)
+func (s *Sum) Percentage(id string) spec.Percentage {
+	return spec.Percentage((1000*s.Violations[id].Runs + s.Seeds - 1) / s.Seeds)
 }
 
 // TooFrequent reports whether a known violation occurred in at least ten runs and at more than three times its listed
@@ -67,8 +67,8 @@ func (s *Sum) Share(id string) spec.Share {
 // For merged results, TooFrequent also checks each directory separately, so that merging cannot dilute a failed sweep
 // into a passing report. It checks all builds combined as well, because they may come from the same source.
 func (c *Chunk) TooFrequent(id string) bool {
-	known, stated := c.Known.Share(id)
-	exceeds := func(s Sum) bool { return s.Violations[id].Runs >= 10 && s.Share(id) > 3*known }
+	known, stated := c.Known.Percentage(id)
+	exceeds := func(s Sum) bool { return s.Violations[id].Runs >= 10 && s.Percentage(id) > 3*known }
 	return stated && (exceeds(c.Sum) || slices.ContainsFunc(c.otherSums, exceeds))
 }
 
@@ -101,11 +101,11 @@ func (r *Results) SetKnown(k spec.Known) { r.known = &k }
 
 // accepted returns the violations to accept for a sweep whose own known list was sweepKnown. See [Results.SetKnown] for
 // details.
-func (r *Results) accepted(ofSweep spec.Known) spec.Known {
+func (r *Results) accepted(sweepKnown spec.Known) spec.Known {
 	if r.known != nil {
 		return *r.known
 	}
-	return ofSweep.Union(r.current.Known)
+	return sweepKnown.Union(r.current.Known)
 }
 
 // commonKnown returns the entries that are in both a and b.

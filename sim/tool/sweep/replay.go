@@ -163,12 +163,12 @@ func (s *Session) ReplayAccepting(known spec.Known, f *replay.File, repeat bool)
 
 // Limits on fuzzing a single file. Budgets are in steps rather than time, so every machine performs the same runs.
 const (
-	fuzzedRunsMax   = 1000
-	fuzzedRunsMin   = 30      // minimum even for slow clients, unless the runs are long
-	fuzzedDivisor   = 10      // fuzzing budget = shrink budget / fuzzedDivisor (about a second for the core)
-	recordableSteps = 100_000 // runs up to this length always fit in a replay file
-	fuzzedStepsMore = 1000    // a run's step limit is twice the recorded length plus this margin
-	repetitionsCost = 50      // step cost multiplier for runs with [sim.Config.Repeat]
+	fuzzedRunsMax     = 1000
+	fuzzedRunsMin     = 30      // minimum even for slow clients, unless the runs are long
+	fuzzedDivisor     = 10      // fuzzing budget = shrink budget / fuzzedDivisor (about a second for the core)
+	recordableSteps   = 100_000 // runs up to this length always fit in a replay file
+	fuzzedStepsMargin = 1000    // a run's step limit is twice the recorded length plus this margin
+	repetitionsCost   = 50      // step cost multiplier for runs with [sim.Config.Repeat]
 )
 
 // A search fuzzes a replay file after its recorded run passes.
@@ -205,7 +205,7 @@ func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *sear
 	if !f.Fails() { // There is no failing step, so use the length of the run.
 		steps = own.Result.Steps
 	}
-	return &search{session: s, file: f, kept: kept, stepsMax: 2*steps + fuzzedStepsMore}
+	return &search{session: s, file: f, kept: kept, stepsMax: 2*steps + fuzzedStepsMargin}
 }
 
 // run performs fuzzed runs until one causes the file to fail, and returns that outcome. It returns nil if the budget
@@ -286,8 +286,8 @@ func (x *search) fuzzedRun(number int) (seed uint64, c sim.Config) {
 
 	var branch choice.Branch
 	c.Source = &branch
-	if places := x.file.Preemptions; len(places) > 0 && !c.Repeat && number%2 == 1 {
-		c.Source = x.byPlaces(&branch, number/2)
+	if preemptions := x.file.Preemptions; len(preemptions) > 0 && !c.Repeat && number%2 == 1 {
+		c.Source = x.preemptionSource(&branch, number/2)
 		return x.file.Seed, c
 	}
 
@@ -308,20 +308,20 @@ func (x *search) fuzzedRun(number int) (seed uint64, c sim.Config) {
 
 // targetsMax limits fuzzed runs to targeting the last few preemptions in a file. The preemption that triggers a race
 // usually occurs shortly before the failure.
-const aimsMax = 4
+const targetsMax = 4
 
 // preemptionSource resets branch and wraps it in a source that preempts the guest at the same code locations as the
 // recorded run.
 //
 // Runs 0 and 1 keep all of the file's draws. Later runs keep a prefix, then preempt every subsequent step at one of the
 // last recorded preemption points. Odd-numbered runs match a preemption point regardless of the calling function.
-func (x *search) byPlaces(branch *choice.Branch, number int) *cluster.Locator {
-	draws, places := x.file.Draws, x.file.Preemptions
-	l := &cluster.Locator{Recorder: choice.Recorder{Source: branch}, Follow: places, AnyCaller: number%2 == 1}
+func (x *search) preemptionSource(branch *choice.Branch, number int) *cluster.Locator {
+	draws, preemptions := x.file.Draws, x.file.Preemptions
+	l := &cluster.Locator{Recorder: choice.Recorder{Source: branch}, Follow: preemptions, AnyCaller: number%2 == 1}
 	if round := number / 2; round > 0 {
 		scenarioOnly := choice.ScenarioDraws(draws)
 		draws = draws[:scenarioOnly+int(choice.Mix(uint64(number))%uint64(len(draws)-scenarioOnly+1))]
-		l.Aim = &places[len(places)-1-(round-1)%min(len(places), aimsMax)]
+		l.Aim = &preemptions[len(preemptions)-1-(round-1)%min(len(preemptions), targetsMax)]
 	}
 	l.Followed = cluster.Distances(draws)
 	branch.Reset(draws, uint64(number))

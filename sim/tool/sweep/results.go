@@ -22,9 +22,9 @@ type Plan struct {
 
 	Commit string `json:"commit,omitempty"` // the commit the build was made from, if known
 
-	// Night is an optional ID shared by all shards of a nightly run and unique to that run. It lets a report detect
+	// NightlyID is an optional ID shared by all shards of a nightly run and unique to that run. It lets a report detect
 	// shards that only have results from earlier nightly runs.
-	Night string `json:"night,omitempty"`
+	NightlyID string `json:"night,omitempty"`
 }
 
 // A Total is the sum of all stored chunks for one Spec and build. Its seeds need not be consecutive.
@@ -72,7 +72,7 @@ type Results struct {
 	sweptSeeds uint64      // number of seeds run by the latest sweep; unset in merged results
 
 	// The remaining fields are set by ReadResults.
-	nights        []string            // IDs of the nightly runs that must be complete; see SetNight
+	nightlyIDs    []string            // IDs of the nightly runs that must be complete; see SetNightlyID
 	ranOnAnyBuild map[sim.Spec]Ranges // seeds found in any log, keyed by Spec with Known cleared
 }
 
@@ -110,7 +110,7 @@ func (r *Results) Client() sim.Spec { return r.current.OnlyClient() }
 
 // mergeResults merges results from several directories for the same client.
 func mergeResults(dirs []*Results) *Results {
-	r := &Results{current: dirs[0].current, nights: latestNights(dirs), ranOnAnyBuild: map[sim.Spec]Ranges{}}
+	r := &Results{current: dirs[0].current, nightlyIDs: latestNightlyIDs(dirs), ranOnAnyBuild: map[sim.Spec]Ranges{}}
 	var dirTotals []*Total
 	for _, one := range dirs {
 		// One directory's known violations must not suppress findings in another.
@@ -255,9 +255,9 @@ func (r *Results) Totals() (totals []*Total) {
 // omitted if its sweep is no longer required, or if another build ran seeds for the same Spec (a shard may simply have
 // been assigned none).
 func (r *Results) showsEmpty(t *Total) bool {
-	owesSeeds := func(a attempt) bool { return r.isOwed(a) && a.plan.Build == t.Build && a.plan.Spec == t.Spec }
+	needsSeeds := func(a attempt) bool { return r.isRequired(a) && a.plan.Build == t.Build && a.plan.Spec == t.Spec }
 	hasSeeds := func(other *Total) bool { return other.Spec == t.Spec && other.Seeds > 0 }
-	return slices.ContainsFunc(r.attempts, owesSeeds) && !slices.ContainsFunc(r.totals, hasSeeds)
+	return slices.ContainsFunc(r.attempts, needsSeeds) && !slices.ContainsFunc(r.totals, hasSeeds)
 }
 
 // hasSeveralBuilds reports whether the directories' latest sweeps used different builds.

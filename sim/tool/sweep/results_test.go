@@ -71,7 +71,7 @@ func TestOverlappingSweeps(t *testing.T) {
 	require.Equal(t, map[sim.Verdict]uint64{sim.Pass: 13}, r.Totals()[0].Verdicts)
 }
 
-func TestOtherDirectoriesExcuseNoViolation(t *testing.T) {
+func TestOtherDirectoriesDoNotSuppressViolations(t *testing.T) {
 	red := logOf(t, sweepOf("", Range{To: 2}, Range{To: 1})...)
 	lenient := logOf(t, sweepOf("match", Range{From: 2, To: 4}, Range{})...)
 	require.Len(t, merged(t, red, lenient).Findings(), 1)
@@ -81,7 +81,7 @@ func TestOtherDirectoriesExcuseNoViolation(t *testing.T) {
 	require.Equal(t, []string{"match"}, merged(t, often, clean).Totals()[0].NewViolations())
 }
 
-func TestTooFrequentNeedsTenRunsAndThreeTimesTheShare(t *testing.T) {
+func TestTooFrequentNeedsTenRunsAndThreeTimesTheRate(t *testing.T) {
 	tooFrequent := func(known spec.Known, runs uint64) bool {
 		c := Chunk{Spec: sim.Spec{Known: known}, Sum: Sum{Seeds: 100}}
 		c.addViolation("match", Occurrences{Runs: runs})
@@ -93,7 +93,7 @@ func TestTooFrequentNeedsTenRunsAndThreeTimesTheShare(t *testing.T) {
 	require.True(t, tooFrequent("match=1%", 10))
 }
 
-func TestSharesAreThoseOfAllBuilds(t *testing.T) {
+func TestPercentagesCoverAllBuilds(t *testing.T) {
 	first := sweepOf("match=10%", Range{To: 6}, Range{To: 6})
 	second := sweepOf("match=10%", Range{From: 6, To: 12}, Range{To: 12})
 	second[0].Plan.Build = 8

@@ -49,13 +49,13 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		return f, "", err
 	}
 
-	best := worker.Shrinking{Draws: f.Draws}
+	best := worker.ShrinkProgress{Draws: f.Draws}
 	budget := s.budget(s.shrinkSteps()) * int64(max(1, s.ShrinkEffort))
 	if scenario.IsScope(f.Scenario) {
 		// This is a counterexample from the model checker, which already searched for the shortest one.
 		budget /= 10
 	}
-	err = s.runner.Shrink(f, budget, func(p worker.Shrinking) bool {
+	err = s.runner.Shrink(f, budget, func(p worker.ShrinkProgress) bool {
 		if p.Draws != nil { // Draws is nil if the best run has not changed.
 			best.Draws = p.Draws
 		}

@@ -194,7 +194,7 @@ func (s *scheduler) work(ctx context.Context) {
 			return
 		}
 		if crashed {
-			if goOn := s.recordCrash(); !goOn {
+			if keepGoing := s.recordCrash(); !keepGoing {
 				return
 			}
 		}
@@ -212,7 +212,7 @@ func (s *scheduler) recordError(err error) {
 }
 
 // recordCrash counts a crash or hang and reports whether the sweep should continue.
-func (s *scheduler) recordCrash() (goOn bool) {
+func (s *scheduler) recordCrash() (keepGoing bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.crashes++

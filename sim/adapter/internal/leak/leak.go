@@ -66,7 +66,7 @@ type Growth struct {
 func (g *Growth) Allow(n int) { g.expected += n }
 
 // Exempt prevents the next measurement from counting as an increase.
-func (g *Growth) Excuse() { g.measured = false }
+func (g *Growth) Exempt() { g.measured = false }
 
 // Measure records the current usage and returns the total unexplained growth so far.
 func (g *Growth) Measure(amount int) (unexplained int) {

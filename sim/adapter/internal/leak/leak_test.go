@@ -38,5 +38,5 @@ func TestGrowth(t *testing.T) {
 	require.Zero(t, unexplained(nothing, 100, 100, 900, 900), "something is set up on first use")
 	require.Zero(t, unexplained(nothing, 100, 10, 100, 10, 100), "an amount returns to an earlier level")
 	require.Zero(t, unexplained(func(g *Growth) { g.Allow(10) }, 100, 100, 120, 120, 140), "a table doubles")
-	require.Zero(t, unexplained((*Growth).Excuse, 100, 110, 120, 140))
+	require.Zero(t, unexplained((*Growth).Exempt, 100, 110, 120, 140))
 }

@@ -35,9 +35,9 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	method := p.env.Choose("method", 4)
 	retry := client.Retry{Tries: 1}
 	if method%2 == 1 {
-		retry.Tries = p.tries
+		retry.Tries = p.maxAttempts
 	}
-	ctx, tries := watchTries(ctx, retry.Tries > 1)
+	ctx, attempts := watchAttempts(ctx, retry.Tries > 1)
 	switch method {
 	case 0:
 		g.Grant, ok, err = p.client.Acquire(ctx, key, o)
@@ -48,7 +48,7 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	case 3:
 		ok, err = g.enter(func(fn body) (client.Ending, error) { return retry.Do(ctx, p.client, key, o, fn) })
 	}
-	if problem := tries.check(ctx, retry.Tries, o.Wait, err); problem != "" {
+	if problem := attempts.check(ctx, retry.Tries, o.Wait, err); problem != "" {
 		fail(p.env, adapter.PropertyReports, problem, err)
 	}
 
@@ -66,10 +66,10 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 type grant struct {
 	*process
 	*client.Grant
-	leave  func() client.Ending // ends the Do callback and waits for Do; nil unless the callback is running
-	ending client.Ending        // the result of earlier releases of this grant
-	panics bool                 // the callback will panic, so Do will not return an Ending
-	ofDo   *watch               // observes the release made by Do; nil until leave is called
+	leave   func() client.Ending // ends the Do callback and waits for Do; nil unless the callback is running
+	ending  client.Ending        // the result of earlier releases of this grant
+	panics  bool                 // the callback will panic, so Do will not return an Ending
+	doWatch *watch               // observes the release made by Do; nil until leave is called
 }
 
 func (g *grant) id() grantID { return grantID{g.Key(), g.Token()} }
@@ -140,7 +140,7 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 
 // endingAfterPanic returns the result of the release Do made while panicking. It never sends another release.
 func (g *grant) endingAfterPanic() (ending client.Ending) {
-	if w := g.ofDo; w != nil && (w.result.Outcome == demux.Released || w.result.Outcome == demux.NotFound) {
+	if w := g.doWatch; w != nil && (w.result.Outcome == demux.Released || w.result.Outcome == demux.NotFound) {
 		ending, _ = g.Release(context.Background())
 	}
 	return ending
@@ -149,7 +149,7 @@ func (g *grant) endingAfterPanic() (ending client.Ending) {
 // endBody ends the Do callback and waits for Do to return. w must be watching the grant's releases.
 func (g *grant) endBody(w *watch) client.Ending {
 	leave := g.leave
-	g.leave, g.ofDo = nil, w
+	g.leave, g.doWatch = nil, w
 	return leave()
 }
 

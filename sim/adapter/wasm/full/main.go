@@ -79,7 +79,7 @@ type process struct {
 	secretUnique bool // the secret cannot appear by chance, or as part of a key or an address
 	releases     int  // number of releases the client started
 	records      int  // number of records the client logged
-	tries        int  // maximum attempts per Retry
+	maxAttempts  int  // maximum attempts per Retry
 
 	// bodies lists the grants whose Do callback is running and has not yet been told to return.
 	bodies []*grant
@@ -99,7 +99,7 @@ func start(env *guest.Env) (*guest.Client, error) {
 	p := &process{env: env, monitor: m}
 	p.open, p.closed = context.WithCancel(context.Background())
 	p.secretUnique = len(env.Secret) > 4 && !strings.Contains(strings.Join(env.Addrs, " "), env.Secret)
-	p.tries, _ = abi.FullRetries(&tuning)
+	p.maxAttempts, _ = abi.FullRetries(&tuning)
 	t := &transport{env: env, monitor: m, kernel: !p.oneIn("wrong-counts", 2)}
 	o := publicOptions(&tuning)
 	o.Addrs, o.Secret, o.Dial, o.Trace = env.Addrs, env.Secret, t.dial, p.traceRequest
@@ -160,9 +160,9 @@ func (p *process) close() {
 	switch err := p.client.Close(ctx); {
 	case err != nil && !errors.Is(err, client.ErrUnreleased):
 		fail(p.env, adapter.PropertyCloseLeak, "Close fails", which, err)
-	case err == nil && p.monitor.debts.unpaid():
+	case err == nil && p.monitor.tracker.abandoned():
 		fail(p.env, adapter.PropertyReports, "Close does not say that a release was left undone", which)
-	case err != nil && !p.monitor.debts.unpaid():
+	case err != nil && !p.monitor.tracker.abandoned():
 		fail(p.env, adapter.PropertyReports, "Close reports a release as undone, although none is", which, err)
 	case p.isBodyRunning() && (err == nil || time.Since(p.closeCalled) < p.closeGrace):
 		fail(p.env, adapter.PropertyReports, "Close neither waits for the function of a Do nor reports it", which, err)

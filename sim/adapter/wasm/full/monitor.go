@@ -40,7 +40,7 @@ type monitor struct {
 
 	opened  bool // a connection has opened
 	closing bool // the core received InputClose
-	debts   debts
+	tracker releaseTracker
 }
 
 type connState struct{ opened, writing bool }
@@ -84,7 +84,7 @@ func newMonitor(env *guest.Env) *monitor {
 		acquires: map[demux.OpID]string{},
 		releases: map[demux.OpID]grantID{},
 		granted:  map[grantID]bool{},
-		debts:    newDebts(),
+		tracker:  newReleaseTracker(),
 	}
 	m.alarm = time.AfterFunc(0, func() {
 		if now := time.Now(); !m.due.IsZero() && !now.Before(m.due) {
@@ -100,7 +100,7 @@ func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, eff
 	if problem := m.checkInput(in); problem != "" {
 		fail(m.env, adapter.PropertyIOLoop, problem, in)
 	}
-	m.debts.step(core, in, effects)
+	m.tracker.step(core, in, effects)
 	for i := range effects {
 		m.noteEffect(&effects[i])
 	}
@@ -111,8 +111,8 @@ func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, eff
 func (m *monitor) checkTime(now, next demux.Time) {
 	// Allow a late tick if a preempted goroutine just resumed. It may have been the I/O loop, or it may have held the
 	// loop's mutex.
-	excused := time.Now().Equal(m.env.Resumed())
-	if late := time.Since(m.alarmAt); !m.alarmAt.IsZero() && late > 0 && !excused {
+	exempt := time.Now().Equal(m.env.Resumed())
+	if late := time.Since(m.alarmAt); !m.alarmAt.IsZero() && late > 0 && !exempt {
 		fail(m.env, adapter.PropertyIOLoop, "the core gets a tick late", late)
 	}
 	m.alarmAt, m.due = time.Time{}, time.Time{}

@@ -100,11 +100,11 @@ func (n *tlsNodes) config(name string) *tls.Config {
 }
 
 // A faultInjector decides when to inject faults on a connection. Connections from package guest implement it.
-type faulty interface{ Strikes(fault.Fault) bool }
+type faultInjector interface{ MaybeInject(fault.Fault) bool }
 
 // terminate starts a TLS server for the node at addr and returns a connection to it. The server forwards decrypted
 // traffic to plain.
-func (n *tlsNodes) terminate(plain net.Conn, addr string, faults faulty) net.Conn {
+func (n *tlsNodes) terminate(plain net.Conn, addr string, faults faultInjector) net.Conn {
 	fromClient, toServer := io.Pipe()
 	fromServer, toClient := io.Pipe()
 	c := &clientEnd{pipeConn: newPipeConn(plain, fromServer, toServer)}
@@ -117,7 +117,7 @@ func (n *tlsNodes) terminate(plain net.Conn, addr string, faults faulty) net.Con
 		var server *tls.Conn
 		_, err := fromNode.Peek(1)
 		if err == nil {
-			server, err = n.accept(&serverEnd, n.nameOf(addr), faults.Strikes(fault.TLSFailure))
+			server, err = n.accept(&serverEnd, n.nameOf(addr), faults.MaybeInject(fault.TLSFailure))
 		}
 		if err != nil {
 			fromClient.CloseWithError(err)

@@ -27,7 +27,7 @@ func (t *transport) dial(ctx context.Context, addr string) (net.Conn, error) {
 
 	s := &stream{Conn: conn, transport: t}
 	if t.tls != nil {
-		return t.tls.terminate(s, addr, conn.(faulty)), nil
+		return t.tls.terminate(s, addr, conn.(faultInjector)), nil
 	}
 	return s, nil
 }

@@ -82,7 +82,7 @@ func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		case c.ended:
 			e.forget(c)
 			return nil, c.failure("dial", syscall.ECONNREFUSED)
-		case ctx.Err() != nil && c.Strikes(fault.LateDial):
+		case ctx.Err() != nil && c.MaybeInject(fault.LateDial):
 			// A cancelled dial must return promptly, so it cannot wait for the network. Return a connection that is
 			// already reset, which the client must still close.
 			emit(&adapter.Effect{Kind: adapter.Close, Conn: c.id})
@@ -173,7 +173,7 @@ func expired(deadline time.Time) bool { return !deadline.IsZero() && time.Until(
 // Read implements [net.Conn].
 func (c *conn) Read(p []byte) (int, error) {
 	defer c.env.Yield()
-	if len(p) > 0 && c.Strikes(fault.ScratchRead) {
+	if len(p) > 0 && c.MaybeInject(fault.ScratchRead) {
 		scribble(p)
 	}
 	for {
@@ -184,14 +184,14 @@ func (c *conn) Read(p []byte) (int, error) {
 			return 0, c.opError("read", os.ErrDeadlineExceeded)
 		case len(p) == 0:
 			return 0, nil
-		case len(c.unread) > 0 && !c.empty && c.Strikes(fault.EmptyRead):
+		case len(c.unread) > 0 && !c.empty && c.MaybeInject(fault.EmptyRead):
 			c.empty = true
 			return 0, nil
 		case len(c.unread) > 0:
 			c.empty = false
 			n := copy(p, c.unread)
 			c.unread = c.unread[n:]
-			if len(c.unread) == 0 && (c.last || c.ended) && c.Strikes(fault.DataWithEnd) {
+			if len(c.unread) == 0 && (c.last || c.ended) && c.MaybeInject(fault.DataWithEnd) {
 				c.eof = true
 				return n, c.endOfStream()
 			}
@@ -291,7 +291,7 @@ func (c *conn) Close() error {
 	c.close()
 	c.env.Yield()
 	c.env.forget(c)
-	if c.Strikes(fault.CloseError) {
+	if c.MaybeInject(fault.CloseError) {
 		return c.failure("close", syscall.EIO)
 	}
 	return nil
@@ -322,7 +322,7 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 }
 
 func (c *conn) setDeadline(deadline *time.Time, t time.Time) error {
-	if c.closed && c.Strikes(fault.OddError) {
+	if c.closed && c.MaybeInject(fault.OddError) {
 		return c.opError("set", net.ErrClosed)
 	}
 	*deadline = t
@@ -342,7 +342,7 @@ func (c *conn) opError(op string, err error) error {
 
 // MaybeInject reports whether to inject f on the connection now. It is exported so the "full" guest can inject TLS
 // faults.
-func (c *conn) Strikes(f fault.Fault) bool { return hostStrikes(f.String(), uint64(c.id)) }
+func (c *conn) MaybeInject(f fault.Fault) bool { return hostMaybeInject(f.String(), uint64(c.id)) }
 
 // oddErrors lists errors that other transports return when a connection fails. They mimic a pipe, TLS, a proxy, a
 // tunnel with its own context, and a TCP keep-alive timeout. The last error is permanent even though its Timeout method
@@ -361,7 +361,7 @@ var oddErrors = [...]error{
 // failure returns the error to report when op fails with err. Unless err is a deadline error, fault injection may
 // replace it with one of oddErrors.
 func (c *conn) failure(op string, err error) error {
-	if err != os.ErrDeadlineExceeded && c.Strikes(fault.OddError) {
+	if err != os.ErrDeadlineExceeded && c.MaybeInject(fault.OddError) {
 		return oddErrors[c.env.Choose("odd-error", len(oddErrors))]
 	}
 	return c.opError(op, err)

@@ -62,8 +62,8 @@ type Grant struct {
 // Explain records the cause the client's API reported for a call's outcome, so the simulator can verify it. Call
 // Explain before [Client.Acquire] or [Grant.Release] returns, with that call's context or one derived from it.
 func Explain(ctx context.Context, cause trace.Cause) {
-	if said, ok := ctx.Value(causeKey{}).(*trace.Cause); ok {
-		*said = cause
+	if reported, ok := ctx.Value(causeKey{}).(*trace.Cause); ok {
+		*reported = cause
 	}
 }
 

@@ -15,13 +15,13 @@ const (
 )
 
 // A leakDetector detects resources that accumulate while a client runs; see [Client.CheckLeaks].
-type stock struct {
+type leakDetector struct {
 	calls     int             // calls so far
 	callsMax  int             // peak number of concurrent calls
 	keys      map[string]bool // every key requested so far
 	unsettled int             // grants that have not yet received a release reply
 
-	rested     bool  // an idle period just ended, so a goroutine count is due
+	idle       bool  // an idle period just ended, so a goroutine count is due
 	latest     usage // usage in the latest idle period
 	first      usage // usage in the first idle period
 	goroutines leak.Growth
@@ -42,19 +42,19 @@ func (u usage) String() string {
 // load counts the items for which a correct client may retain resources indefinitely. For example, it may keep a worker
 // or slot per concurrent call, an entry per key and per address, and a watcher for each grant that may still be held.
 func (p *process) load() int {
-	return p.stock.callsMax + len(p.stock.keys) + len(p.env.dialed) + p.stock.unsettled
+	return p.leaks.callsMax + len(p.leaks.keys) + len(p.env.dialed) + p.leaks.unsettled
 }
 
 // checkSockets fails the run if the client is leaking sockets.
 func (p *process) checkSockets() {
-	if f := p.env.sockets.Check(p.env.uptime(), p.stock.callsMax, len(p.env.Addrs)); f != nil {
+	if f := p.env.sockets.Check(p.env.uptime(), p.leaks.callsMax, len(p.env.Addrs)); f != nil {
 		abort(f.Property, f.Site, f.Notes[0])
 	}
 }
 
 // checkGoroutines counts an idle client's goroutines and fails the run if the count keeps growing across idle periods.
-func (p *process) takeStock() {
-	s := &p.stock
+func (p *process) checkGoroutines() {
+	s := &p.leaks
 	before := s.latest
 	now := usage{
 		goroutines: runtime.NumGoroutine(), calls: s.calls, dials: int(p.env.lastConn),
@@ -65,7 +65,7 @@ func (p *process) takeStock() {
 
 	s.goroutines.Allow(goroutinesPerLoad * (now.load - before.load))
 	if now.conns > before.conns { // a connection may need any number of goroutines
-		s.goroutines.Excuse()
+		s.goroutines.Exempt()
 	}
 	if s.goroutines.Measure(now.goroutines) >= leakedGoroutines {
 		sendStacks(allStacksMax)

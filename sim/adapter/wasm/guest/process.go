@@ -25,7 +25,7 @@ type process struct {
 	grants  map[trace.OpID]*heldGrant // the latest grant of each acquire
 	closes  int                       // number of calls to Close
 	closed  bool                      // Close has returned
-	stock   stock
+	leaks   leakDetector
 }
 
 // A heldGrant is a grant that was returned to the workload.
@@ -49,7 +49,7 @@ func newProcess(s *abi.Setup) *process {
 		goroutines: runtime.NumGoroutine(),
 		cancels:    map[trace.OpID]context.CancelFunc{},
 		grants:     map[trace.OpID]*heldGrant{},
-		stock:      stock{keys: map[string]bool{}},
+		leaks:      leakDetector{keys: map[string]bool{}},
 	}
 }
 
@@ -82,7 +82,7 @@ func (p *process) handle(in adapter.Input) {
 	case adapter.Shutdown:
 		p.shutdown(in.Op)
 	case adapter.Tick: // the runtime fires the timers that are due
-		p.stock.rested = in.Rested
+		p.leaks.idle = in.Idle
 	default:
 		p.env.conns[in.Conn].handle(&in)
 	}
@@ -91,8 +91,8 @@ func (p *process) handle(in adapter.Input) {
 // call runs f on a new goroutine, once the client has started.
 func (p *process) call(f func()) {
 	p.calls++
-	p.stock.calls++
-	p.stock.callsMax = max(p.stock.callsMax, p.calls)
+	p.leaks.calls++
+	p.leaks.callsMax = max(p.leaks.callsMax, p.calls)
 	go func() {
 		<-p.started
 		f()
@@ -117,7 +117,7 @@ func (p *process) acquire(in adapter.Input) {
 	ctx, done := p.context(&in)
 	wait := time.Duration(in.Wait) * time.Millisecond
 	lease := time.Duration(in.Lease) * time.Millisecond
-	p.stock.keys[in.Key] = true
+	p.leaks.keys[in.Key] = true
 	p.call(func() {
 		defer done()
 		e := adapter.Effect{Kind: adapter.Return, Op: in.Op}
@@ -125,7 +125,7 @@ func (p *process) acquire(in adapter.Input) {
 		e.Outcome = outcome
 		if outcome == trace.Granted {
 			p.grants[in.Op] = &heldGrant{Grant: grant}
-			p.stock.unsettled++
+			p.leaks.unsettled++
 			e.Token = grant.Token
 			e.Lease = uint32((grant.Lease + time.Millisecond - 1) / time.Millisecond)
 			e.Valid = max(0, time.Until(grant.ValidUntil))
@@ -143,7 +143,7 @@ func (p *process) release(in adapter.Input) {
 		e.Outcome = grant.Release(context.WithValue(ctx, causeKey{}, &e.Cause))
 		if !grant.settled && (e.Outcome == trace.Released || e.Outcome == trace.NotFound) {
 			grant.settled = true
-			p.stock.unsettled--
+			p.leaks.unsettled--
 		}
 		emit(&e)
 	})
@@ -169,11 +169,11 @@ func (p *process) shutdown(op trace.OpID) {
 func (p *process) check(timerSet bool) {
 	if p.client != nil && p.client.CheckLeaks && p.closes == 0 {
 		p.checkSockets()
-		if p.stock.rested {
-			p.takeStock()
+		if p.leaks.idle {
+			p.checkGoroutines()
 		}
 	}
-	p.stock.rested = false
+	p.leaks.idle = false
 
 	switch {
 	case p.calls > 0 && !timerSet && p.env.blocked == 0:

@@ -122,7 +122,7 @@ func (s *search) below(n int) int { return s.random.Choose(labelShrink, n) }
 // mutate redraws or removes up to four random draws at a time. It gives up after 4,000 consecutive attempts without
 // progress.
 func (s *search) mutate() {
-	for tries := 0; tries < 4000 && !s.stopped(); tries++ {
+	for attempts := 0; attempts < 4000 && !s.stopped(); attempts++ {
 		draws := s.edit()
 		for range 1 + s.below(4) {
 			if len(draws) == 0 {
@@ -136,7 +136,7 @@ func (s *search) mutate() {
 			}
 		}
 		if s.try(draws) {
-			tries = -1 // Reset the count after an improvement.
+			attempts = -1 // Reset the count after an improvement.
 		}
 	}
 }

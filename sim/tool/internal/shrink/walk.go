@@ -14,18 +14,18 @@ const longRun = 200
 // a lucky outlier. Over time, this drops the settings the failure does not need.
 //
 // The walk ends after the given number of attempts without progress, or once it uses most of the remaining budget.
-func (s *search) walk(tries int) {
+func (s *search) walk(attempts int) {
 	end := int64(unlimited)
 	if s.Steps > 0 {
 		end = s.Steps - (s.Steps-s.steps)/4
 	}
-	here := slices.Clone(s.draws[:s.scenarioLen()])
+	current := slices.Clone(s.draws[:s.scenarioLen()])
 	active := activeNames(s.draws)
 
 	var src filtered
-	for left := tries; left > 0 && s.steps < end && !s.stopped(); left-- {
+	for left := attempts; left > 0 && s.steps < end && !s.stopped(); left-- {
 		before := s.best
-		src.Reset(s.nextPrefix(here), uint64(s.steps))
+		src.Reset(s.nextPrefix(current), uint64(s.steps))
 		src.boost = 1 << (2 * s.below(3))
 		src.names = s.nextNames(src.names[:0], active)
 
@@ -40,11 +40,11 @@ func (s *search) walk(tries int) {
 		}
 
 		if s.consider(&src, stepsMax) {
-			here = append(here[:0], s.record.Draws[:choice.ScenarioDraws(s.record.Draws)]...)
+			current = append(current[:0], s.record.Draws[:choice.ScenarioDraws(s.record.Draws)]...)
 		}
 		if s.best != before {
 			active = activeNames(s.draws)
-			left = tries
+			left = attempts
 		}
 	}
 }
@@ -52,12 +52,12 @@ func (s *search) walk(tries int) {
 // nextPrefix returns the initial draws for the walk's next run, usually a slight mutation of the current scenario.
 // Mutations mostly lower values but occasionally raise them, because a different size or timeout may trigger the
 // failure sooner.
-func (s *search) nextPrefix(here []choice.Draw) []choice.Draw {
+func (s *search) nextPrefix(current []choice.Draw) []choice.Draw {
 	if rest := len(s.draws) - s.scenarioLen(); s.best.steps <= longRun && s.below(4) == 0 {
 		return s.edit()[:s.scenarioLen()+s.below(rest+1)]
 	}
 
-	s.candidate = append(s.candidate[:0], here...)
+	s.candidate = append(s.candidate[:0], current...)
 	oneIn := 4 << s.below(5)
 	for i := range s.candidate {
 		// Favor the earliest draws, which set the scenario's sizes and matter most.

@@ -93,7 +93,7 @@ func TestCrashInsideClientIsAViolation(t *testing.T) {
 	require.Contains(t, res.Evidence[1], "recurse, crash_test.go:")
 }
 
-func TestCrashThatDoesNotRecurIsNoPass(t *testing.T) {
+func TestCrashThatDoesNotRecurStillFails(t *testing.T) {
 	starts := 0
 	a := strangers("Start", func() {
 		if starts++; starts == 2 {

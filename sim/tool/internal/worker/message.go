@@ -55,7 +55,7 @@ type message struct {
 	Draw     *draw
 	Crossing *crossing
 	Step     *stepStart
-	Progress *Shrinking
+	Progress *ShrinkProgress
 	Poll     *poll
 	Path     []choice.Draw // in a traced search, the draws leading to the next call into the client
 }

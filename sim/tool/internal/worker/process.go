@@ -92,8 +92,8 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 		if !ready {
 			return outcome{}, fmt.Errorf("%w to start: %v: %.200q", ErrProcess, state, p.pipe.recent)
 		}
-		lastWords, _, _ := cutCrashReport(state.ExitCode(), string(p.pipe.held))
-		p.pipe.release(len(lastWords))
+		printed, _, _ := cutCrashReport(state.ExitCode(), string(p.pipe.held))
+		p.pipe.release(len(printed))
 		return outcome{crash: newCrash(state.ExitCode(), string(p.pipe.recent))}, nil
 	}
 	return outcome{}, fmt.Errorf("%w %d times in a row: %v", ErrProcess, attemptsMax, state)
@@ -169,7 +169,7 @@ func (p *process) receive(handle func(*message) bool) (r reply, ok bool) {
 			return *m.Reply, true
 		}
 
-		if goOn := handle(&m); !goOn {
+		if keepGoing := handle(&m); !keepGoing {
 			p.stop()
 			return reply{}, true
 		}

@@ -167,7 +167,7 @@ func (s sendingSource) Choose(label choice.Label, n int) int {
 func (s *server) shrink(j *shrinkJob) {
 	// Shrink returns an error if the recorded run passes. It is safe to ignore, because the parent will find out when
 	// it replays the best run to confirm it.
-	_ = s.primary.Shrink(j.File, j.Budget, func(p Shrinking) bool {
+	_ = s.primary.Shrink(j.File, j.Budget, func(p ShrinkProgress) bool {
 		s.sendNow(message{Progress: &p})
 		return true
 	})

@@ -16,7 +16,7 @@ const simulatorStartSteps = 24
 func (r *Runner) StartSteps() int64 { return simulatorStartSteps + r.Adapter.StartSteps }
 
 // ShrinkProgress is a progress report from [Runner.Shrink].
-type Shrinking struct {
+type ShrinkProgress struct {
 	Draws   []choice.Draw // the best run so far, or nil if unchanged since the previous report
 	Steps   int64         // steps charged to the budget so far
 	Ended   bool          // marks the final report, which is not sent if the process crashes
@@ -29,7 +29,7 @@ const shrinkReports = 200
 // Shrink spends up to budget simulation steps searching for a shorter run that fails the same way as f. It calls report
 // periodically and once at the end, and stops early if report returns false. Reported draws remain valid until new
 // draws are reported. If a candidate crashes the worker process, the last reported run is the result.
-func (r *Runner) Shrink(f *replay.File, budget int64, report func(Shrinking) bool) error {
+func (r *Runner) Shrink(f *replay.File, budget int64, report func(ShrinkProgress) bool) error {
 	if r.process == nil {
 		return r.shrinkHere(f, budget, report)
 	}
@@ -40,7 +40,7 @@ func (r *Runner) Shrink(f *replay.File, budget int64, report func(Shrinking) boo
 }
 
 // shrinkHere does the work of Shrink in this process.
-func (r *Runner) shrinkHere(f *replay.File, budget int64, report func(Shrinking) bool) error {
+func (r *Runner) shrinkHere(f *replay.File, budget int64, report func(ShrinkProgress) bool) error {
 	run := func(src choice.Source, stepsMax int64) shrink.Outcome {
 		// Allow one extra step, which a run needs to detect that it has finished.
 		res := r.runHere(f.Seed, sim.Config{Spec: f.Spec, Source: src, StepsMax: stepsMax + 1, FailFast: true})
@@ -71,11 +71,11 @@ func (r *Runner) shrinkHere(f *replay.File, budget int64, report func(Shrinking)
 				return true
 			}
 			reported = steps
-			return report(Shrinking{Draws: improved, Steps: steps})
+			return report(ShrinkProgress{Draws: improved, Steps: steps})
 		},
 	})
 	if err == nil {
-		report(Shrinking{Draws: best.Draws, Steps: reported, Ended: true, Minimal: best.Minimal})
+		report(ShrinkProgress{Draws: best.Draws, Steps: reported, Ended: true, Minimal: best.Minimal})
 	}
 	return err
 }

@@ -45,15 +45,15 @@ func (r *Recorder) markExcerpt(res *sim.Result) {
 		r.markDiffering(f.Differing, len(events))
 		f = nil
 	}
-	r.nameLives(events, cited, f)
+	r.implicateLifecycles(events, cited, f)
 	for _, e := range events {
-		if e.isEvidence || e.lives.named() {
+		if e.isEvidence || e.lifecycles.implicated() {
 			r.mark(e.N)
 		}
 	}
 	for _, e := range events {
 		// A call can end for a reason outside its own lifecycle, such as another call's cancellation.
-		if e.isEvidence || e.lives.named() && e.raw.Kind == trace.OutcomeReached {
+		if e.isEvidence || e.lifecycles.implicated() && e.raw.Kind == trace.OutcomeReached {
 			r.mark(e.Causes...)
 		}
 	}
@@ -66,8 +66,8 @@ func (r *Recorder) markExcerpt(res *sim.Result) {
 	markSwitches(events, cited)
 
 	for _, e := range all[len(events):] {
-		returns := e.raw.Kind == trace.OutcomeReached && lives{acquire: e.lives.acquire}.named()
-		if returns || e.raw.Kind == trace.LockFreed && e.lives.named() {
+		returns := e.raw.Kind == trace.OutcomeReached && lifecycles{acquire: e.lifecycles.acquire}.implicated()
+		if returns || e.raw.Kind == trace.LockFreed && e.lifecycles.implicated() {
 			e.Causal = true
 		}
 	}
@@ -77,7 +77,7 @@ func (r *Recorder) markExcerpt(res *sim.Result) {
 // connections' dials. It searches only up to event number last.
 func (r *Recorder) markDiffering(differing []trace.Event, last int) {
 	for _, d := range differing {
-		r.nameCall(last, d.Client, d.Op)
+		r.implicateCall(last, d.Client, d.Op)
 		r.mark(r.findLast(last, func(e *trace.Event) bool {
 			return e.Kind == trace.DialStarted && connKeyOf(e) == connKeyOf(&d)
 		}))
@@ -101,13 +101,13 @@ func (r *Recorder) mark(numbers ...int) {
 
 // implicateLifecycles flags the lifecycles involved in the violation. f is nil if the failure is not tied to a specific
 // event.
-func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
+func (r *Recorder) implicateLifecycles(events, cited []*Event, f *trace.Failure) {
 	first := cited[0]
-	first.lives.name()
+	first.lifecycles.implicate()
 	if first.raw.Kind == trace.OutcomeReached || first.raw.Kind == trace.ConnClosed {
 		for _, n := range first.Causes { // The client may have reacted to input meant for another call.
 			if cause := r.event(n); cause.Step == first.Step {
-				cause.lives.name()
+				cause.lifecycles.implicate()
 			}
 		}
 	}
@@ -115,7 +115,7 @@ func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
 	if f == nil && (first.raw.Kind == trace.WriteEnded || first.raw.Kind == trace.ConnEnded) {
 		for _, e := range events[r.lastOfStep(first.Step-1):first.N] { // Find the frames in the write that just ended.
 			if e.raw.Kind.OfFrame() && e.Connection == first.Connection {
-				e.lives.name()
+				e.lifecycles.implicate()
 			}
 		}
 	}
@@ -130,24 +130,24 @@ func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
 			// match. Implicate it only if it has the same owner.
 			o := r.event(n)
 			if f == nil || f.RelatedStep != 0 || o.Node != "" || o.Owner != "" && o.Owner == first.Owner {
-				o.lives.name()
+				o.lifecycles.implicate()
 			}
 		}
 	}
 	if f != nil {
-		r.nameCall(first.N, f.Event.Client, f.Call)
+		r.implicateCall(first.N, f.Event.Client, f.Call)
 	}
 	if f != nil && f.Request != nil {
 		if n := r.findLast(first.N, func(e *trace.Event) bool { return sameEvent(e, f.Request) }); n > 0 {
-			r.event(n).lives.name()
+			r.event(n).lifecycles.implicate()
 		}
 	}
 
 	// Propagate in two passes: from an acquire to its grant, then to any other acquire that received the same token.
 	for range 2 {
 		for _, e := range events {
-			if e.lives.named() {
-				e.lives.name()
+			if e.lifecycles.implicated() {
+				e.lifecycles.implicate()
 			}
 		}
 	}
@@ -155,10 +155,10 @@ func (r *Recorder) nameLives(events, cited []*Event, f *trace.Failure) {
 
 // implicateCall flags the lifecycle of the client's latest call with ID op, searching up to event number last. It does
 // nothing if op is 0.
-func (r *Recorder) nameCall(last int, client int16, op trace.OpID) {
+func (r *Recorder) implicateCall(last int, client int16, op trace.OpID) {
 	n := r.findLast(last, func(e *trace.Event) bool { return isCall(e.Kind) && e.Client == client && e.Op == op })
 	if op != 0 && n > 0 {
-		r.event(n).lives.name()
+		r.event(n).lifecycles.implicate()
 	}
 }
 
@@ -206,10 +206,10 @@ func endsWait(e, from *Event) bool {
 	if e.raw.Kind != trace.ReplyRead || e.Connection != from.Connection {
 		return false
 	}
-	if from.lives.acquire != nil {
-		return e.lives.acquire == from.lives.acquire
+	if from.lifecycles.acquire != nil {
+		return e.lifecycles.acquire == from.lifecycles.acquire
 	}
-	return e.lives.grant == from.lives.grant
+	return e.lifecycles.grant == from.lifecycles.grant
 }
 
 // markConnections marks the start and end of each connection that has a marked event. For clients cited in the
@@ -253,7 +253,7 @@ func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Fa
 		from--
 	}
 	for _, e := range cited {
-		if !e.lives.named() { // Lifecycles may have ended long ago; their waits are handled below.
+		if !e.lifecycles.implicated() { // Lifecycles may have ended long ago; their waits are handled below.
 			from = min(from, e.N)
 		}
 	}
@@ -267,7 +267,7 @@ func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Fa
 		from = 1
 	case f == nil && first.raw.Kind == trace.TimerFired: // The trace does not record why the timer was set.
 		from = 1
-	case first.lives == (lives{}) && first.Connection != 0:
+	case first.lifecycles == (lifecycles{}) && first.Connection != 0:
 		from = min(from, max(1, r.timeline.Connections[first.Connection-1].Dialled))
 	}
 
@@ -300,7 +300,7 @@ func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Fa
 func (r *Recorder) isContext(e *Event) bool {
 	switch e.raw.Kind {
 	case trace.FrameWritten, trace.ReplyRead:
-		return e.lives == (lives{}) || r.isAltered(e)
+		return e.lifecycles == (lifecycles{}) || r.isAltered(e)
 	case trace.FaultInjected:
 		// Only node and connection faults count. A fault that affects a single call or frame is marked along with it.
 		f := e.raw.Fault
@@ -323,23 +323,23 @@ func (r *Recorder) isAltered(e *Event) bool {
 		return false
 	}
 	m := &r.timeline.Messages[e.Message-1]
-	return m.Origin != "" || len(r.event(m.Sent).raw.Data) > 0 && e.lives == (lives{})
+	return m.Origin != "" || len(r.event(m.Sent).raw.Data) > 0 && e.lifecycles == (lifecycles{})
 }
 
 // markFaultsInStep marks faults that affected a marked commit or connection event in the same step. It also marks any
 // altered bytes that such a fault made a node write instead of a normal reply.
 func markFaultsInStep(events []*Event, waits []wait) {
-	type place struct {
+	type target struct {
 		step       int64
 		connection int // 0 means the node itself, since commits and some faults have no connection
 	}
-	struck := map[place]bool{}
+	affected := map[target]bool{}
 	for _, e := range events {
 		if e.Causal && e.Connection != 0 {
-			struck[place{e.Step, e.Connection}] = true
+			affected[target{e.Step, e.Connection}] = true
 		}
-		if e.Causal && e.Node != "" && (e.Message != 0 || e.lives.named()) {
-			struck[place{e.Step, 0}] = true
+		if e.Causal && e.Node != "" && (e.Message != 0 || e.lifecycles.implicated()) {
+			affected[target{e.Step, 0}] = true
 		}
 	}
 	requested := map[int]bool{} // connections that carry a marked request
@@ -352,7 +352,7 @@ func markFaultsInStep(events []*Event, waits []wait) {
 		switch {
 		case e.raw.Kind != trace.FaultInjected && !altered:
 		case e.Connection == 0 && e.raw.Fault.Row().Per == fault.Turn: // Nemesis faults may share a step by chance.
-		case struck[place{e.Step, e.Connection}], struck[place{e.Step, 0}] && requested[e.Connection]:
+		case affected[target{e.Step, e.Connection}], affected[target{e.Step, 0}] && requested[e.Connection]:
 			e.Causal = true
 		}
 	}

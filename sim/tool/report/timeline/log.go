@@ -42,12 +42,12 @@ func (r *Recorder) limitLog(e *trace.Event) {
 		return
 	}
 	if r.log.added++; r.log.added == LogLinesMax {
-		r.forgetLog()
+		r.trimLog()
 	}
 }
 
 // trimLog drops all but the latest LogLinesMax client log lines.
-func (r *Recorder) forgetLog() {
+func (r *Recorder) trimLog() {
 	excess := -LogLinesMax
 	for i := range r.recent {
 		if r.recent[i].Kind == trace.ClientLogged {

@@ -30,14 +30,14 @@ type Recorder struct {
 	lastStep int64 // events after this step are not recorded
 	log      logWindow
 
-	timeline  Timeline
-	header    trace.Header
-	now       trace.Time // time of the latest event
-	step      int64      // step of the latest event
-	positions []int      // positions[n-1] is the index of event n in timeline.Events
-	index     causeIndex
-	lives     lifeIndex
-	result    sim.Result
+	timeline   Timeline
+	header     trace.Header
+	now        trace.Time // time of the latest event
+	step       int64      // step of the latest event
+	positions  []int      // positions[n-1] is the index of event n in timeline.Events
+	index      causeIndex
+	lifecycles lifecycleIndex
+	result     sim.Result
 
 	conns   map[connKey]int // indices into timeline.Connections
 	keys    map[int16]bool  // the keys that occur in events
@@ -68,16 +68,16 @@ func NewRecorder(f *replay.File) *Recorder {
 		lastStep = max(StepsMax, f.Step+StepsMax/8)
 	}
 	return &Recorder{
-		window:   w,
-		lastStep: lastStep,
-		stamps:   map[int]int{},
-		history:  &recorder.Recorder{},
-		index:    newCauseIndex(),
-		lives:    newLifeIndex(),
-		named:    map[Name]bool{},
-		conns:    map[connKey]int{},
-		keys:     map[int16]bool{},
-		replied:  map[int]bool{},
+		window:     w,
+		lastStep:   lastStep,
+		stamps:     map[int]int{},
+		history:    &recorder.Recorder{},
+		index:      newCauseIndex(),
+		lifecycles: newLifecycleIndex(),
+		named:      map[Name]bool{},
+		conns:      map[connKey]int{},
+		keys:       map[int16]bool{},
+		replied:    map[int]bool{},
 	}
 }
 
@@ -114,7 +114,7 @@ func (r *Recorder) Step() int64 { return r.step }
 // Timeline builds the timeline of the recorded run. res is the run's result.
 func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	r.slide(StepsMax)
-	r.forgetLog()
+	r.trimLog()
 	r.result = *res
 	for i, needed := range r.neededEarlier() {
 		e := &r.earlier[i]
@@ -125,7 +125,7 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		case known && e.isArrival():
 			r.trackArrival(&e.Event, r.connection(&e.Event))
 		default: // Index omitted events too, because they may reuse the ID of a call that we keep.
-			r.lives.add(&e.Event)
+			r.lifecycles.add(&e.Event)
 		}
 	}
 	for i := range r.recent {
@@ -275,7 +275,7 @@ func (r *Recorder) observe(raw trace.Event) {
 	x.count++
 	v.N = x.count
 	v.Connection = c.ID
-	v.lives = r.lives.add(e)
+	v.lifecycles = r.lifecycles.add(e)
 	v.setFields(e)
 	c.record(e.Kind, v.N)
 	sent := 0

@@ -154,7 +154,7 @@ type Event struct {
 	Causal bool  `json:"causal,omitempty"` // whether this event or log line helps explain the failure
 
 	isEvidence bool
-	lives      lives
+	lifecycles lifecycles
 	raw        trace.Event // the event as it was emitted; zero for kindWant
 }
 

@@ -45,7 +45,7 @@ func (w *window) slide(limit int64) {
 	first := slices.IndexFunc(w.recent, func(e stamped) bool { return e.Step >= w.recent[last].Step-StepsMax })
 	for _, e := range w.recent[:first] {
 		if len(w.earlier) == earlierMax {
-			w.forget()
+			w.evict()
 		}
 		if !e.IsDetail() || e.isArrival() || e.Kind == trace.ReplyRead || e.from < e.to || e.Step == w.failureStep {
 			w.earlier = append(w.earlier, e)
@@ -61,10 +61,10 @@ func (e *stamped) isArrival() bool {
 
 // evict drops the oldest quarter of w.earlier. Because a lease or connection can last for any number of steps, it keeps
 // events that belong to a still-active acquire, grant or connection, up to half of that quarter.
-func (w *window) forget() {
+func (w *window) evict() {
 	const quarter = earlierMax / 4
-	index := newLifeIndex()
-	oldest := make([]lives, quarter)
+	index := newLifecycleIndex()
+	oldest := make([]lifecycles, quarter)
 	needed := map[connKey]bool{}
 	for i := range w.earlier {
 		e := &w.earlier[i].Event
@@ -77,10 +77,10 @@ func (w *window) forget() {
 	}
 
 	for i, l := range oldest {
-		if l.grant != nil && !l.grant.over && l.acquire != nil {
-			l.acquire.over = false // Keep the acquire that produced a still-active grant.
+		if l.grant != nil && !l.grant.ended && l.acquire != nil {
+			l.acquire.ended = false // Keep the acquire that produced a still-active grant.
 		}
-		if l.goOn() {
+		if l.active() {
 			needed[connKeyOf(&w.earlier[i].Event)] = true
 		}
 	}
@@ -88,7 +88,7 @@ func (w *window) forget() {
 	var spared []stamped
 	for i, e := range w.earlier[:quarter] {
 		bounds := slices.Contains(connectionBounds, e.Kind) && needed[connKeyOf(&e.Event)]
-		if bounds || oldest[i].goOn() {
+		if bounds || oldest[i].active() {
 			spared = append(spared, e)
 		}
 	}

@@ -20,7 +20,7 @@ type Error struct {
 	Detail string // may be empty
 	Stderr string // the compiler's error output; a process's stderr is in its Output instead
 
-	signalled bool // the process was killed by a signal that may have come from another program
+	signaled bool // the process was killed by a signal that may have come from another program
 }
 
 // Error returns a one-line message that omits Stderr.

@@ -26,13 +26,13 @@ const (
 
 // A link holds the operating system resources behind a [Process].
 type link struct {
-	cmd     *exec.Cmd
-	stop    func()                // kills the process group; nil if the group is not running
-	ends    [channels]unix.PollFd // our end of each channel; -1 if closed
-	console *console
-	watch   watch
-	buffer  [headerSize + dataMax]byte
-	packet  [headerSize + dataMax]byte // the latest message in either direction
+	cmd      *exec.Cmd
+	stop     func()                // kills the process group; nil if the group is not running
+	ends     [channels]unix.PollFd // our end of each channel; -1 if closed
+	console  *console
+	watchdog watchdog
+	buffer   [headerSize + dataMax]byte
+	packet   [headerSize + dataMax]byte // the latest message in either direction
 }
 
 func openLink(config *Config, console *console) (*link, error) {
@@ -117,7 +117,7 @@ func (l *link) closeChannel(channel int) {
 
 // limit sets the CPU time limit for a new step.
 func (l *link) limit(cpu time.Duration) {
-	l.watch = newWatch(l.cmd.Process.Pid, l.cmd.SysProcAttr.Pgid, cpu)
+	l.watchdog = newWatchdog(l.cmd.Process.Pid, l.cmd.SysProcAttr.Pgid, cpu)
 }
 
 // send sends a message to the waiting process. If the process has exited, the next receive reports the error.
@@ -153,17 +153,17 @@ func (l *link) receive() (message, error) {
 
 		if l.ends[control].Revents != 0 {
 			if n, _ := unix.Read(l.fd(control), l.packet[:]); n > 0 {
-				l.watch.progress()
+				l.watchdog.progress()
 				return parseMessage(l.packet[:n]), nil
 			}
 			l.closeChannel(control)
 		}
-		if l.watch.exited || l.fd(control) < 0 && l.fd(stdout) < 0 {
+		if l.watchdog.exited || l.fd(control) < 0 && l.fd(stdout) < 0 {
 			l.close()
 			state := l.cmd.ProcessState
-			return message{}, &Error{Kind: ErrExited, Detail: state.String(), signalled: wasSignalled(state)}
+			return message{}, &Error{Kind: ErrExited, Detail: state.String(), signaled: wasSignaled(state)}
 		}
-		if err := l.watch.check(); err != nil {
+		if err := l.watchdog.check(); err != nil {
 			return message{}, err
 		}
 	}
@@ -174,7 +174,7 @@ var faultSignals = []syscall.Signal{unix.SIGSEGV, unix.SIGBUS, unix.SIGILL, unix
 	unix.SIGSYS, unix.SIGPIPE}
 
 // wasSignaled reports whether a command was terminated by a signal that is not in faultSignals.
-func wasSignalled(state *os.ProcessState) bool {
+func wasSignaled(state *os.ProcessState) bool {
 	const base = 128 // shells, and runtimes that catch a signal, exit with 128 plus the signal number
 	status := state.Sys().(syscall.WaitStatus)
 	signal := syscall.Signal(status.ExitStatus() - base)

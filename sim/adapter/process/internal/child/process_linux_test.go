@@ -150,7 +150,7 @@ func TestMachineIsTheSameEverywhere(t *testing.T) {
 	}
 }
 
-func TestRuntimeSettingsKeepThoseOfTheUser(t *testing.T) {
+func TestUserRuntimeSettingsAreKept(t *testing.T) {
 	t.Setenv("JAVA_TOOL_OPTIONS", "-XX:+UseG1GC")
 	t.Setenv("DOTNET_TieredCompilation", "1")
 	_, out := start(t, configFor(t,

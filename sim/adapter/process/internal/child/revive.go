@@ -37,7 +37,7 @@ func (p *Process) remember(e exchange) {
 }
 
 // clone returns a deep copy of m.
-func (m message) kept() *message {
+func (m message) clone() *message {
 	m.data = bytes.Clone(m.data)
 	return &m
 }
@@ -48,7 +48,7 @@ func (p *Process) writeStdin(text string) error {
 }
 
 func (p *Process) send(m message) {
-	p.remember(exchange{sent: m.kept()})
+	p.remember(exchange{sent: m.clone()})
 	p.link.send(m)
 }
 
@@ -56,11 +56,11 @@ func (p *Process) send(m message) {
 // process, receive restarts it and returns the new process's message.
 func (p *Process) receive(cpuMax time.Duration) (message, error) {
 	m, err := p.link.receive()
-	if isSignalled(err) {
+	if isSignaled(err) {
 		m, err = p.revive(err, cpuMax)
 	}
 	if err == nil {
-		p.remember(exchange{received: m.kept()})
+		p.remember(exchange{received: m.clone()})
 	}
 	return m, err
 }
@@ -79,11 +79,11 @@ func (p *Process) revive(death error, cpuMax time.Duration) (message, error) {
 		if err == nil {
 			p.link.limit(cpuMax)
 			var m message
-			if m, err = p.link.receive(); !isSignalled(err) {
+			if m, err = p.link.receive(); !isSignaled(err) {
 				return m, err
 			}
 		}
-		if !isSignalled(err) { // the replacement diverged, so report the original failure
+		if !isSignaled(err) { // the replacement diverged, so report the original failure
 			p.console = printed
 			return message{}, death
 		}
@@ -140,7 +140,7 @@ func (p *Process) receiveAgain(want *message) error {
 }
 
 // isSignaled reports whether err describes an exit that an external signal may have caused.
-func isSignalled(err error) bool {
+func isSignaled(err error) bool {
 	e, ok := errors.AsType[*Error](err)
-	return ok && e.signalled
+	return ok && e.signaled
 }

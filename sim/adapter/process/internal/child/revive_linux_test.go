@@ -44,7 +44,7 @@ func TestFaultIsNotRepaired(t *testing.T) {
 	require.ErrorIs(t, err, ErrExited)
 }
 
-func TestSignalsWithoutEndAreNoCrash(t *testing.T) {
+func TestRepeatedSignalsAreNotACrash(t *testing.T) {
 	t.Chdir(t.TempDir())
 	p, _ := start(t, configFor(t, `[ ! -e started ] || kill -s KILL $$; : >started; `+counting))
 	require.NoError(t, syscall.Kill(p.Pid(), syscall.SIGKILL))

@@ -43,7 +43,7 @@ func TestSanitizersReportNothingInACorrectProgram(t *testing.T) {
 	}
 }
 
-func TestSanitizerKeepsTheOptionsOfTheUser(t *testing.T) {
+func TestUserSanitizerOptionsAreKept(t *testing.T) {
 	overflow := func(config Config, want string) {
 		t.Helper()
 		p, _ := start(t, config)
@@ -59,7 +59,7 @@ func TestSanitizerKeepsTheOptionsOfTheUser(t *testing.T) {
 	overflow(configFor("$0 echo"), "exit status 42")
 }
 
-func TestPreloadOfTheUserIsKept(t *testing.T) {
+func TestUserPreloadIsKept(t *testing.T) {
 	config := configFor(t, "echo $LD_PRELOAD; read line")
 	t.Setenv("LD_PRELOAD", "libm.so.6")
 	_, out := start(t, config)

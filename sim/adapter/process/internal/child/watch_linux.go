@@ -20,7 +20,7 @@ const (
 // A watchdog detects a step that never finishes, either because the process is spinning or because it is blocked. Real
 // time controls only when samples are taken. A slow machine causes no false alarms, because a process waiting for a CPU
 // or disk uses no CPU time and does not count as asleep.
-type watch struct {
+type watchdog struct {
 	pid, group int
 	cpuMax     time.Duration
 
@@ -31,15 +31,15 @@ type watch struct {
 	exited      bool          // the command exited, though its descendants may keep the pipes open
 }
 
-func newWatch(pid, group int, cpuMax time.Duration) watch {
-	return watch{pid: pid, group: group, cpuMax: cpuMax, due: time.Now().Add(watchInterval)}
+func newWatchdog(pid, group int, cpuMax time.Duration) watchdog {
+	return watchdog{pid: pid, group: group, cpuMax: cpuMax, due: time.Now().Add(watchInterval)}
 }
 
 // progress records that the process is still active.
-func (w *watch) progress() { w.asleep = 0 }
+func (w *watchdog) progress() { w.asleep = 0 }
 
 // check takes a sample if one is due and returns an error if the process is spinning or blocked.
-func (w *watch) check() error {
+func (w *watchdog) check() error {
 	if time.Now().Before(w.due) {
 		return nil
 	}
@@ -71,7 +71,7 @@ func (w *watch) check() error {
 
 // explainBlock uses procfs to describe why a process group is blocked. It inspects the whole group, because a shell
 // that loaded the preload library may have started a program that did not.
-func (w *watch) explainBlock() error {
+func (w *watchdog) explainBlock() error {
 	var waits []string
 	_, threads := sampleGroup(w.group)
 	for _, dir := range threads {

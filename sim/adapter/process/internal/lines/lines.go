@@ -60,10 +60,10 @@ func IsProtocol(line string) bool {
 
 // The outcomes a driver can report. The protocol uses the names returned by their String method.
 var (
-	ofAcquire = []trace.Outcome{trace.Granted, trace.Busy, trace.Expired, trace.Refused, trace.Declined}
-	ofRelease = []trace.Outcome{trace.Released, trace.NotFound}
-	ofAnyCall = []trace.Outcome{trace.Indeterminate, trace.Failed, trace.Cancelled}
-	outcomes  = slices.Concat(ofAcquire, ofRelease, ofAnyCall)
+	acquireOutcomes = []trace.Outcome{trace.Granted, trace.Busy, trace.Expired, trace.Refused, trace.Declined}
+	releaseOutcomes = []trace.Outcome{trace.Released, trace.NotFound}
+	commonOutcomes  = []trace.Outcome{trace.Indeterminate, trace.Failed, trace.Cancelled}
+	outcomes        = slices.Concat(acquireOutcomes, releaseOutcomes, commonOutcomes)
 )
 
 // causes lists the causes a driver can report. trace.CauseClosed is absent because a driver cannot close its client.
@@ -87,10 +87,10 @@ type Return struct {
 }
 
 // EndsAcquire reports whether r's outcome is valid for an acquire.
-func (r Return) EndsAcquire() bool { return !slices.Contains(ofRelease, r.Outcome) }
+func (r Return) EndsAcquire() bool { return !slices.Contains(releaseOutcomes, r.Outcome) }
 
 // EndsRelease reports whether r's outcome is valid for a release.
-func (r Return) EndsRelease() bool { return !slices.Contains(ofAcquire, r.Outcome) }
+func (r Return) EndsRelease() bool { return !slices.Contains(acquireOutcomes, r.Outcome) }
 
 // ParseReturn parses a "ret" line. If the line is malformed, the error quotes it and describes the expected format.
 func ParseReturn(line string) (Return, error) {

@@ -45,7 +45,7 @@ type Setup struct {
 
 // AppendInput appends the encoding of in to dst.
 func AppendInput(dst []byte, in *adapter.Input) []byte {
-	dst = appendFlags(dst, in.Failed, in.Cancelled, in.Last, in.Rested)
+	dst = appendFlags(dst, in.Failed, in.Cancelled, in.Last, in.Idle)
 	dst = appendNumbers(dst, uint64(in.Kind), uint64(in.Op), uint64(in.Grant), uint64(in.Conn), in.Token,
 		uint64(in.Wait), uint64(in.Lease), uint64(in.Deadline), uint64(in.N))
 	return append(appendString(dst, in.Key), in.Data...)
@@ -58,7 +58,7 @@ func ParseInput(data []byte) adapter.Input {
 		Failed:    r.flag(),
 		Cancelled: r.flag(),
 		Last:      r.flag(),
-		Rested:    r.flag(),
+		Idle:      r.flag(),
 
 		Kind:     adapter.InputKind(r.number()),
 		Op:       trace.OpID(r.number()),

@@ -12,7 +12,7 @@ import (
 //
 // A large slack weakens the timing checks, so most runs allow only one retry after a short pause. The default of ten
 // attempts is used only in runs with the smallest tables, where acquires are rejected most often.
-func FullRetries(tuning *demux.Options) (tries int, longestPause time.Duration) {
+func FullRetries(tuning *demux.Options) (attempts int, longestPause time.Duration) {
 	if 1 <= tuning.MaxAcquires && tuning.MaxAcquires <= 2 {
 		return 10, 1500 * time.Millisecond
 	}

@@ -14,7 +14,7 @@ import (
 //
 // The trace does not show the core's tables, so this check gives the core the benefit of the doubt: it overestimates
 // the load and counts only reservations that are definitely valid.
-type room struct {
+type capacity struct {
 	full     trace.OpID   `state:"scratch"` // the call started in this step, if the core may be too full for it
 	reserved reservations `state:"unused: MaxHeld"`
 }
@@ -26,15 +26,15 @@ type reservations struct {
 }
 
 type reservation struct {
-	grant facts.Name
+	grant facts.MatchKey
 	until facts.Moment // when the core may consider the lease expired
 }
 
 // mayBeFull reports whether the core may reject call for lack of capacity. The core can do so only in the step in which
 // the call starts.
-func (k *room) mayBeFull(call *facts.Call) bool { return k.full == call.Op }
+func (k *capacity) mayBeFull(call *facts.Call) bool { return k.full == call.Op }
 
-func (k *room) observe(v View) {
+func (k *capacity) observe(v View) {
 	r := &k.reserved
 	switch e := v.Event; e.Kind {
 	case trace.AcquireCalled:
@@ -58,7 +58,7 @@ func (k *room) observe(v View) {
 	}
 }
 
-func (k *room) endStep() { k.full = 0 }
+func (k *capacity) endStep() { k.full = 0 }
 
 // isOver reports whether one more call of the given kind (release or acquire) may exceed limit. The load consists of
 // open calls plus unanswered requests whose callers gave up.
@@ -74,7 +74,7 @@ func isOver(v View, release bool, limit int) bool {
 	}
 	for i := range v.Requests {
 		req := &v.Requests[i]
-		if req.Release == release && req.Abandoned && (!release || v.GrantOf(req.Name).ReleaseCalled) {
+		if req.Release == release && req.Abandoned && (!release || v.GrantOf(req.MatchKey).ReleaseCalled) {
 			load++
 		}
 	}
@@ -97,21 +97,21 @@ func (r *reservations) add(v View) {
 
 // take consumes the reservation for the current Release call and reports whether it was definitely still valid.
 func (r *reservations) take(v View) bool {
-	name := facts.ReleaseOf(v.Event)
-	if g := v.GrantOf(name); g.ReleaseCalled || g.Forged {
+	grant := facts.ReleaseOf(v.Event)
+	if g := v.GrantOf(grant); g.ReleaseCalled || g.Forged {
 		return false // Several callers may hold a forged grant, so keep counting it as held.
 	}
 	r.held--
-	own := facts.First(r.grants, func(own *reservation) bool { return own.grant == name })
+	own := facts.First(r.grants, func(own *reservation) bool { return own.grant == grant })
 	if own == nil {
 		return false
 	}
-	stands := !v.MayHavePassed(own.until, 0)
+	valid := !v.MayHavePassed(own.until, 0)
 	r.grants = facts.Remove(r.grants, own)
-	return stands
+	return valid
 }
 
-func (k *room) copyFrom(src *room) {
+func (k *capacity) copyFrom(src *capacity) {
 	k.full = src.full
 	k.reserved.held = src.reserved.held
 	k.reserved.grants = append(k.reserved.grants[:0], src.reserved.grants...)

@@ -23,7 +23,7 @@ func logOfSweeps(t *testing.T, script string) string {
 	var log []entry
 	for i, sweep := range strings.Split(script, ",") {
 		words := strings.Fields(sweep)
-		p := &Plan{Build: 7, Spec: sim.Spec{Scenario: "calm"}, Night: strings.Trim(words[0], "-"), Timed: true}
+		p := &Plan{Build: 7, Spec: sim.Spec{Scenario: "calm"}, NightlyID: strings.Trim(words[0], "-"), Timed: true}
 		require.NoError(t, p.Shard.UnmarshalText([]byte(words[1])))
 		p.Seeds.To = math.MaxUint64
 		seed := uint64(10*i) + p.Shard.Number
@@ -46,7 +46,7 @@ func logOfSweeps(t *testing.T, script string) string {
 func TestWhatIsIncomplete(t *testing.T) {
 	for name, test := range map[string]struct {
 		dirs  string // separated by "|"
-		night string // for SetNight
+		night string // for SetNightlyID
 		want  string
 	}{
 		"all shards ran in both nights": {dirs: "a 0/2, b 0/2 | a 1/2, b 1/2"},
@@ -102,12 +102,12 @@ func TestWhatIsIncomplete(t *testing.T) {
 			}
 			r := merged(t, dirs...)
 			if test.night != "" {
-				r.SetNight(test.night)
+				r.SetNightlyID(test.night)
 			}
 
 			var got []string
 			for _, g := range r.Gaps() {
-				got = append(got, strings.TrimSuffix(fmt.Sprint(g.Night, " lacks ", g.Absent, g.Missing), " []"))
+				got = append(got, strings.TrimSuffix(fmt.Sprint(g.NightlyID, " lacks ", g.Absent, g.Missing), " []"))
 			}
 			for _, dir := range r.Unfinished() {
 				got = append(got, strconv.Itoa(slices.Index(dirs, dir))+" is unfinished")

@@ -40,7 +40,7 @@ func (c *racyGuest) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, e
 		if d.Points--; d.Points != 0 || !d.Sync {
 			continue
 		}
-		if c.preempter.Passes(adapter.Place{Function: function, Caller: c.caller}) {
+		if c.preempter.Passes(adapter.PreemptionPoint{Function: function, Caller: c.caller}) {
 			d.Points = 1
 			continue
 		}
@@ -61,7 +61,7 @@ func racySession(caller string, functions ...string) *sweep.Session {
 	return sweep.NewSession(&a)
 }
 
-func TestPreemptionIsFoundAgainByItsPlace(t *testing.T) {
+func TestPreemptionIsFoundAgainByLocation(t *testing.T) {
 	before := racySession("step", "send", "lock", "lock")
 
 	// An edit adds so many points that few distances reach the race at all.

@@ -11,7 +11,7 @@ import (
 //
 // Calls and results do not reveal what happened to orphans, so when orphans are involved, the tracker falls back on the
 // core's count. The policy checker verifies that count against the trace when the core is simulated on its own.
-type debts struct {
+type releaseTracker struct {
 	calls    map[demux.OpID]demux.Input // the acquires and releases that the core has not completed
 	promised map[grantID]bool           // grants that Do has yet to release
 	failed   map[grantID]bool           // grants whose release failed during Close, with no reply since
@@ -22,66 +22,66 @@ type debts struct {
 	reported        bool // the core reported a nonzero Effect.Unreleased
 }
 
-func newDebts() debts {
-	return debts{calls: map[demux.OpID]demux.Input{}, promised: map[grantID]bool{}, failed: map[grantID]bool{}}
+func newReleaseTracker() releaseTracker {
+	return releaseTracker{calls: map[demux.OpID]demux.Input{}, promised: map[grantID]bool{}, failed: map[grantID]bool{}}
 }
 
 // abandoned reports whether Close abandoned a required release. Call it only after Close returns.
-func (d *debts) unpaid() bool {
-	return len(d.promised)+len(d.failed) > 0 || (d.orphans || d.unsure) && d.reported
+func (t *releaseTracker) abandoned() bool {
+	return len(t.promised)+len(t.failed) > 0 || (t.orphans || t.unsure) && t.reported
 }
 
 // step updates the tracker with one step of the core.
-func (d *debts) step(core *demux.Machine, in *demux.Input, effects []demux.Effect) {
-	if d.closed {
+func (t *releaseTracker) step(core *demux.Machine, in *demux.Input, effects []demux.Effect) {
+	if t.closed {
 		return
 	}
 	switch in.Kind {
 	case demux.InputAcquire, demux.InputRelease:
-		d.calls[in.Op] = *in
+		t.calls[in.Op] = *in
 	case demux.InputClose:
-		d.closing = true
+		t.closing = true
 	case demux.InputReceived:
 		// A single step can add a grant to the release lane and then discard the lane, so assume there was an orphan.
 		closes := func(e demux.Effect) bool { return e.Kind == demux.EffectClose }
-		d.orphans = d.orphans || d.closing && slices.ContainsFunc(effects, closes)
+		t.orphans = t.orphans || t.closing && slices.ContainsFunc(effects, closes)
 	default:
 	}
 	// Before Close, track only the release lane's current state. During Close, the flag stays set.
-	d.orphans = d.orphans && d.closing || core.Sizes().Lane > 0
+	t.orphans = t.orphans && t.closing || core.Sizes().Lane > 0
 
 	for i := range effects {
 		if e := &effects[i]; e.Kind == demux.EffectComplete {
-			d.complete(e, in)
+			t.complete(e, in)
 		}
 	}
 }
 
 // complete records the call result e, which the core produced while handling in.
-func (d *debts) complete(e *demux.Effect, in *demux.Input) {
-	call := d.calls[e.Op]
-	delete(d.calls, e.Op)
+func (t *releaseTracker) complete(e *demux.Effect, in *demux.Input) {
+	call := t.calls[e.Op]
+	delete(t.calls, e.Op)
 	grant := grantID{call.Key, call.Token}
 
 	switch {
 	case e.Outcome == demux.Closed:
-		d.closed, d.reported = true, e.Undone > 0
+		t.closed, t.reported = true, e.Unreleased > 0
 	case e.Outcome == demux.Granted && call.Promised:
 		grant.token = e.Token
 		// A faulty node can give the same grant to two Do calls, which makes it ambiguous which call a release belongs
 		// to.
-		d.unsure = d.unsure || d.promised[grant]
-		d.promised[grant] = true
+		t.unsure = t.unsure || t.promised[grant]
+		t.promised[grant] = true
 	case call.Kind != demux.InputRelease:
 	case e.Outcome == demux.Released || e.Outcome == demux.NotFound:
-		delete(d.promised, grant)
-		delete(d.failed, grant)
-	case !d.closing && call.Promised:
-		delete(d.promised, grant)
-	case !d.closing:
+		delete(t.promised, grant)
+		delete(t.failed, grant)
+	case !t.closing && call.Promised:
+		delete(t.promised, grant)
+	case !t.closing:
 	case e.Cause == demux.CauseClosed && e.Op == in.Op:
-		d.unsure = true // if the release arrived after draining finished, Close was not required to send it
+		t.unsure = true // if the release arrived after draining finished, Close was not required to send it
 	default:
-		d.failed[grant] = true
+		t.failed[grant] = true
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // attempts tracks one acquire's attempts as reported by the Trace hook. Only a Retry makes more than one attempt.
-type tries struct {
+type attempts struct {
 	count  int
 	called time.Time // just before the call; a lower bound on when the wait began
 	first  time.Time // start of the first attempt; an upper bound on when the wait began
@@ -21,20 +21,20 @@ type tries struct {
 	stop context.CancelCauseFunc
 }
 
-type triesKey struct{}
+type attemptsKey struct{}
 
 // watchAttempts returns a context for an acquire and a tracker that records the attempts made with it.
-func watchTries(ctx context.Context, retries bool) (context.Context, *tries) {
-	t := &tries{called: time.Now()}
+func watchAttempts(ctx context.Context, retries bool) (context.Context, *attempts) {
+	t := &attempts{called: time.Now()}
 	if retries {
 		ctx, t.stop = context.WithCancelCause(ctx)
 	}
-	return context.WithValue(ctx, triesKey{}, t), t
+	return context.WithValue(ctx, attemptsKey{}, t), t
 }
 
 // traceRequest is a [client.Trace] that counts releases and each acquire's attempts.
 func (p *process) traceRequest(ctx context.Context, op, _ string) func(string, error) {
-	t, ok := ctx.Value(triesKey{}).(*tries)
+	t, ok := ctx.Value(attemptsKey{}).(*attempts)
 	if op == "release" {
 		p.releases++
 	}
@@ -56,15 +56,15 @@ func (p *process) traceRequest(ctx context.Context, op, _ string) func(string, e
 
 // check validates the attempts of an acquire that returned err against its limits, maxAttempts and wait. It returns a
 // description of the problem, or "" if there is none.
-func (t *tries) check(ctx context.Context, most int, wait time.Duration, err error) string {
+func (t *attempts) check(ctx context.Context, maxAttempts int, wait time.Duration, err error) string {
 	switch {
 	case t.count == 0 || t.ended.IsZero():
 		return "Options.Trace is not told of an acquire"
-	case t.count > most:
+	case t.count > maxAttempts:
 		return "an acquire makes more tries than it may"
 	case t.count > 1 && t.paused.Sub(t.first) >= wait:
 		return "Retry tries again after its wait is over"
-	case errors.Is(err, client.ErrFull) && ctx.Err() == nil && t.count < most && time.Since(t.called) < wait:
+	case errors.Is(err, client.ErrFull) && ctx.Err() == nil && t.count < maxAttempts && time.Since(t.called) < wait:
 		return "Retry gives up although it has tries and time left"
 	}
 	return ""

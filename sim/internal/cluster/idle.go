@@ -19,12 +19,12 @@ import (
 // Minimum and maximum length of an idle period. Periods that would exceed the maximum are skipped, because an idle
 // client may keep dialing a dead node and every dial has to be simulated.
 const (
-	restMin = 30 * clock.Second
-	restMax = 15 * 60 * clock.Second
+	idleMin = 30 * clock.Second
+	idleMax = 15 * 60 * clock.Second
 )
 
 // idleState tracks a run's idle periods.
-type rest struct {
+type idleState struct {
 	begun bool // an idle period is in progress, so callers must not start new rounds
 	count int  // number of completed idle periods
 
@@ -39,17 +39,17 @@ type rest struct {
 type activity struct{ dials, acquires int }
 
 // noteDial counts a dial.
-func (r *rest) noteDial() { r.total.dials++ }
+func (r *idleState) noteDial() { r.total.dials++ }
 
 // noteAcquire counts an acquire with the given wait and lease, in milliseconds.
-func (r *rest) noteAcquire(wait, lease uint32) {
+func (r *idleState) noteAcquire(wait, lease uint32) {
 	r.total.acquires++
 	r.longest = max(r.longest, (clock.Time(wait)+clock.Time(lease))*clock.Millisecond)
 }
 
 // isDue reports whether there have been enough dials or acquires since the baseline to justify another idle period. The
 // thresholds grow with the totals, so even a long run has few idle periods.
-func (r *rest) isDue() bool {
+func (r *idleState) isDue() bool {
 	return r.total.dials >= r.baseline.dials+max(4, r.baseline.dials/3) ||
 		r.total.acquires >= r.baseline.acquires+max(32, r.baseline.acquires/2)
 }
@@ -58,19 +58,19 @@ func (r *rest) isDue() bool {
 // baseline is enough, because its leaks add to the growth already measured. There must have been two earlier idle
 // periods, though: the leak detector discards the first measurement and the largest increase, so it needs at least
 // three measurements.
-func (r *rest) isDueBeforeClose() bool { return r.count >= 2 && r.total != r.baseline }
+func (r *idleState) isDueBeforeClose() bool { return r.count >= 2 && r.total != r.baseline }
 
 // idleLength returns a duration long enough to outlast every call and lease so far, even on a clock running at half
 // speed.
-func (w *workload) restLength() clock.Time { return max(restMin, 2*(w.rest.longest+w.p.Overrun())) }
+func (w *workload) idleLength() clock.Time { return max(idleMin, 2*(w.idle.longest+w.p.Overrun())) }
 
 // postponeForIdle starts and ends idle periods. It is called when v is about to start a round or close its client.
 // During an idle period, it postpones v's turn until the earliest time the period could end and returns true. Once the
 // period has lasted long enough, it ends the period and lets v proceed.
-func (w *workload) postponeForRest(v *caller) (postponed bool) {
-	r := &w.rest
+func (w *workload) postponeForIdle(v *caller) (postponed bool) {
+	r := &w.idle
 	if !r.begun {
-		w.maybeBeginRest(v)
+		w.maybeBeginIdle(v)
 	}
 	if !r.begun {
 		return false
@@ -81,9 +81,9 @@ func (w *workload) postponeForRest(v *caller) (postponed bool) {
 	if slices.ContainsFunc(w.all, caller.isInRound) {
 		r.busyAt = now
 	}
-	left := r.busyAt + w.restLength() - now
+	left := r.busyAt + w.idleLength() - now
 	if left <= 0 {
-		w.endRest()
+		w.endIdle()
 		return false
 	}
 
@@ -93,49 +93,49 @@ func (w *workload) postponeForRest(v *caller) (postponed bool) {
 }
 
 // maybeBeginIdle randomly decides whether to start an idle period on v's turn, if one is due and conditions allow it.
-func (w *workload) maybeBeginRest(v *caller) {
-	if !w.enabled(fault.Rest) {
+func (w *workload) maybeBeginIdle(v *caller) {
+	if !w.enabled(fault.IdlePeriod) {
 		return
 	}
 	if !w.healthy { // A fault burst would keep the clients busy.
 		return
 	}
 
-	r := &w.rest
+	r := &w.idle
 	due := r.isDue()
 	if v.state == closing {
 		due = r.isDueBeforeClose()
 	}
-	if !due || w.restLength() > restMax {
+	if !due || w.idleLength() > idleMax {
 		return
 	}
 
 	// Advance the baseline even if the idle period is skipped, to avoid drawing again on every turn.
 	r.baseline = r.total
 	r.busyAt = w.queue.Now()
-	r.begun = w.draws(fault.Rest)
+	r.begun = w.draws(fault.IdlePeriod)
 }
 
 // endIdle ends the idle period and asks every open client to check for leaks.
-func (w *workload) endRest() {
-	r := &w.rest
+func (w *workload) endIdle() {
+	r := &w.idle
 	r.begun = false
 	r.count++
 	r.baseline = r.total
 	for c := range w.clients.all {
 		if !w.clients.all[c].closing {
-			w.clients.takeStock(c)
+			w.clients.checkForLeaks(c)
 		}
 	}
 }
 
 // checkForLeaks asks client c to check for leaks after an idle period. The request is a flag on a Tick input, which
 // appears in the trace as an ordinary timer event.
-func (cs *clients) takeStock(c int) {
+func (cs *clients) checkForLeaks(c int) {
 	cs.begin(trace.FaultInjected, c)
-	cs.inject(fault.Rest)
+	cs.inject(fault.IdlePeriod)
 	cs.begin(trace.TimerFired, c)
 	cs.emit()
-	cs.newInput(adapter.Tick).Rested = true
+	cs.newInput(adapter.Tick).Idle = true
 	cs.step(c)
 }

@@ -9,7 +9,7 @@ import (
 // unreleased verifies that Close returns an error if and only if it abandoned an outstanding release (rule shut-down).
 // A release counts as abandoned if it failed or was in the release lane after Close was called, and no later release of
 // the same grant was answered.
-type undone struct {
+type unreleased struct {
 	// grants holds the grants that Close may have left unreleased. The value is true if Close was definitely required
 	// to release the grant.
 	grants facts.Table[bool]
@@ -18,25 +18,25 @@ type undone struct {
 }
 
 // observe processes the current event. It must run before lane.observe.
-func (k *undone) observe(v View, l *lane) {
+func (k *unreleased) observe(v View, l *lane) {
 	e, call := v.Event, v.Call
 	if e.Kind == trace.CloseCalled {
 		// Close need not release orphans that already expired, but l may still list them.
 		for i := range l.orphans {
 			o := &l.orphans[i]
-			o.required = o.required && (!v.MayHavePassed(o.arrivedAt, v.LaneTimeout) || v.IsInFlight(o.Name))
+			o.required = o.required && (!v.MayHavePassed(o.arrivedAt, v.LaneTimeout) || v.IsInFlight(o.MatchKey))
 		}
 	}
 	if !v.Shutdown.Called {
 		return
 	}
-	if o, ok := v.OrphanOf(e); ok && k.grants.Find(o.Name) != nil {
+	if o, ok := v.OrphanOf(e); ok && k.grants.Find(o.MatchKey) != nil {
 		k.copied = true
 	}
 
 	switch {
 	case e.Kind == trace.ReplyRead && v.Request != nil && v.Request.Release && !v.Conn.SawFatal():
-		k.grants.Delete(v.Request.Name)
+		k.grants.Delete(v.Request.MatchKey)
 	case e.Kind != trace.OutcomeReached:
 	case e.Op == trace.CloseOp:
 		k.followLane(v, l)
@@ -44,51 +44,51 @@ func (k *undone) observe(v View, l *lane) {
 	case call != nil && call.Release && (e.Outcome == trace.NotSent || e.Outcome == trace.Indeterminate):
 		// A release called after draining ends is rejected immediately, so Close is not responsible for it.
 		tooLate := e.Cause == trace.CauseClosed && call.Start.Step == v.Step
-		surely := k.grants.Add(call.Name)
-		*surely = *surely || !tooLate
+		required := k.grants.Add(call.MatchKey)
+		*required = *required || !tooLate
 	}
 }
 
 // followLane records the orphans whose releases are unanswered. It must run before lane.check, which discards orphans
 // that have left the lane.
-func (k *undone) followLane(v View, l *lane) {
+func (k *unreleased) followLane(v View, l *lane) {
 	if !v.Shutdown.Called {
 		return
 	}
 	for i := range l.orphans {
 		if o := &l.orphans[i]; o.settledIn == 0 {
-			*k.grants.Add(o.Name) = o.required
+			*k.grants.Add(o.MatchKey) = o.required
 		}
 	}
 }
 
 // checkClose verifies that Close's result is consistent with the grants left unreleased.
-func (k *undone) checkClose(v View) {
+func (k *unreleased) checkClose(v View) {
 	left := facts.First(k.grants, func(g *facts.Entry[bool]) bool { return g.Value })
 	switch reported := v.Event.Cause == trace.CauseUnreleased; {
 	case !reported && left != nil:
-		v.Fail(rule.ShutDown, facts.MarkOfKind(trace.CloseCalled),
+		v.Fail(rule.ShutDown, facts.RefOfKind(trace.CloseCalled),
 			"Close reported no error, but the outstanding release of token %s of lock %s was never answered",
 			trace.NumberText(left.ID), trace.KeyText(int16(max(left.Key, trace.None))))
 	case reported && len(k.grants) == 0 && !k.copied:
-		v.Fail(rule.ShutDown, facts.MarkOfKind(trace.ReplyRead),
+		v.Fail(rule.ShutDown, facts.RefOfKind(trace.ReplyRead),
 			"Close reported an abandoned release, but every outstanding release was answered")
 	}
 }
 
-func (k *undone) copyFrom(src *undone) {
+func (k *unreleased) copyFrom(src *unreleased) {
 	k.grants = append(k.grants[:0], src.grants...)
 	k.copied = src.copied
 }
 
-func (k *undone) encode(e *facts.Encoder) {
+func (k *unreleased) encode(e *facts.Encoder) {
 	if !e.Shutdown.Called || e.Shutdown.Returned {
 		return
 	}
 	e.Flags(k.copied)
 	e.Uints(uint64(len(k.grants)))
 	for _, g := range k.grants {
-		e.Name(g.Name)
+		e.MatchKey(g.MatchKey)
 		e.Flags(g.Value)
 	}
 }

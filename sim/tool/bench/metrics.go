@@ -9,7 +9,7 @@ import (
 )
 
 // Metrics describes what callers experienced during one kind of outage. Every field is summed over all runs.
-type Figures struct {
+type Metrics struct {
 	Runs     int `json:"runs"`
 	Acquires int `json:"acquires"` // acquires started
 	Grants   int `json:"grants"`   // acquires that returned a lock
@@ -27,7 +27,7 @@ type Figures struct {
 	Dials  int           `json:"dials"`
 }
 
-func (f *Figures) add(other Figures) {
+func (f *Metrics) add(other Metrics) {
 	f.Runs += other.Runs
 	f.Acquires += other.Acquires
 	f.Grants += other.Grants
@@ -40,22 +40,22 @@ func (f *Figures) add(other Figures) {
 }
 
 // GrantsPerSecond returns the average grant rate over the 30 s of each run during which callers start acquires.
-func (f *Figures) GrantsPerSecond() float64 {
+func (f *Metrics) GrantsPerSecond() float64 {
 	return float64(f.Grants) / (float64(f.Runs) * scenario.OutageCallsEnd.Seconds())
 }
 
 // NoLock returns the number of acquires that did not obtain a lock for any reason, including a T (timed out) reply.
-func (f *Figures) NoLock() int { return f.Acquires - f.Grants }
+func (f *Metrics) NoLock() int { return f.Acquires - f.Grants }
 
 // NoLockPercent returns NoLock as a percentage of all acquires, from 0 to 100.
-func (f *Figures) NoLockPercent() float64 { return 100 * float64(f.NoLock()) / float64(f.Acquires) }
+func (f *Metrics) NoLockPercent() float64 { return 100 * float64(f.NoLock()) / float64(f.Acquires) }
 
 // Pause returns the longest gap between grants, averaged over all runs.
-func (f *Figures) Pause() time.Duration { return f.Pauses / time.Duration(f.Runs) }
+func (f *Metrics) Pause() time.Duration { return f.Pauses / time.Duration(f.Runs) }
 
 // A meter computes one run's Metrics from its events.
 type meter struct {
-	Figures
+	Metrics
 	open      map[call]request // calls in progress
 	lastGrant trace.Time
 }
@@ -134,9 +134,9 @@ func (m *meter) endPause(at trace.Time) {
 }
 
 // finish returns the final metrics. Call it after the run ends.
-func (m *meter) finish() Figures {
+func (m *meter) finish() Metrics {
 	m.endPause(scenario.OutageCallsEnd)
 	m.Runs = 1
 	m.Hung = len(m.open)
-	return m.Figures
+	return m.Metrics
 }

@@ -9,7 +9,7 @@ import (
 
 // An EventRef is a compact copy of an earlier client event, kept for violation reports. Unlike a trace.Event it
 // contains no slices, so it stays valid when the simulator reuses its buffers.
-type Mark struct {
+type EventRef struct {
 	Step  int64
 	Conn  trace.ConnID
 	Token uint64
@@ -27,8 +27,8 @@ type Mark struct {
 }
 
 // RefTo returns an EventRef for e.
-func MarkOf(e *trace.Event) Mark {
-	return Mark{
+func RefTo(e *trace.Event) EventRef {
+	return EventRef{
 		Step: e.Step, Conn: e.Conn, Token: e.Token, Size: uint32(e.Size), Kind: e.Kind, Frame: e.Frame,
 		wait: e.Wait, lease: e.Lease, at: e.At, deadline: e.Deadline, op: e.Op,
 		id: e.ID, owner: e.Owner.N, offset: e.Offset, key: e.Key, node: e.Node, ownerClient: e.Owner.Client,
@@ -37,10 +37,10 @@ func MarkOf(e *trace.Event) Mark {
 }
 
 // RefOfKind returns an EventRef that records only an event's kind.
-func MarkOfKind(kind trace.Kind) Mark { return Mark{Kind: kind} }
+func RefOfKind(kind trace.Kind) EventRef { return EventRef{Kind: kind} }
 
 // EventOf reconstructs the event that m refers to. Fields that m does not store are left zero.
-func (c *Client) EventOf(m *Mark) *trace.Event {
+func (c *Client) EventOf(m *EventRef) *trace.Event {
 	return &trace.Event{
 		Client: c.Index, At: m.at, Deadline: m.deadline, Step: m.Step, Conn: m.Conn, Op: m.op,
 		ID: m.id, Owner: trace.Owner{Client: m.ownerClient, N: m.owner}, Token: m.Token, Offset: m.offset,
@@ -51,7 +51,7 @@ func (c *Client) EventOf(m *Mark) *trace.Event {
 }
 
 // Carries reports whether m is a reply that matches the call outcome in e.
-func (m *Mark) Carries(e *trace.Event) bool {
+func (m *EventRef) Carries(e *trace.Event) bool {
 	switch e.Outcome {
 	case trace.Granted:
 		return m.Frame == wire.OpGranted && m.Token == e.Token
@@ -71,7 +71,7 @@ func (m *Mark) Carries(e *trace.Event) bool {
 }
 
 // String describes a read or a reply as a noun phrase, such as `the reply "busy a" at 1.500000 s`.
-func (m Mark) String() string {
+func (m EventRef) String() string {
 	var what string
 	switch {
 	case m.Kind == trace.BytesReceived:

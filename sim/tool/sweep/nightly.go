@@ -29,52 +29,52 @@ func (p *Plan) sameSeeds(q *Plan) bool {
 
 // sameShard reports whether p and q have the same runs, shard and nightly run ID.
 func (p *Plan) sameShard(q *Plan) bool {
-	return p.Night == q.Night && p.sameSeeds(q) && p.Shard == q.Shard
+	return p.NightlyID == q.NightlyID && p.sameSeeds(q) && p.Shard == q.Shard
 }
 
 // replaces reports whether p supersedes an earlier sweep in the same directory, so that the earlier sweep no longer
 // needs to finish.
 func (p *Plan) replaces(earlier *Plan) bool {
-	if p.Night != earlier.Night {
-		return earlier.Night == "" // Keep earlier nightly runs, which a report can still request by ID.
+	if p.NightlyID != earlier.NightlyID {
+		return earlier.NightlyID == "" // Keep earlier nightly runs, which a report can still request by ID.
 	}
-	if p.Night == "" && p.Build != earlier.Build {
+	if p.NightlyID == "" && p.Build != earlier.Build {
 		return true // Sweeps of an outdated build will never be resumed.
 	}
 	isOtherShard := p.Shard.Count == earlier.Shard.Count && p.Shard.Number != earlier.Shard.Number
 	return p.sameSeeds(earlier) && !isOtherShard
 }
 
-// HasNight reports whether r has a sweep with the given [Plan.Night].
-func (r *Results) HasNight(name string) bool {
-	return slices.ContainsFunc(r.attempts, func(a attempt) bool { return a.plan.Night == name })
+// HasNightlyID reports whether r has a sweep with the given [Plan.NightlyID].
+func (r *Results) HasNightlyID(name string) bool {
+	return slices.ContainsFunc(r.attempts, func(a attempt) bool { return a.plan.NightlyID == name })
 }
 
-// SetNight selects the nightly run that [Results.Gaps], [Results.Unfinished] and [Results.Stale] check for
+// SetNightlyID selects the nightly run that [Results.Gaps], [Results.Unfinished] and [Results.Stale] check for
 // completeness. By default, they check the latest nightly run in the logs and any sweeps without a nightly run ID.
 // Totals and findings always cover all nightly runs.
-func (r *Results) SetNight(name string) { r.nights = []string{name} }
+func (r *Results) SetNightlyID(name string) { r.nightlyIDs = []string{name} }
 
-// latestNights returns the latest nightly run ID in each log. It omits an ID if another log shows a newer run after it,
+// latestNightlyIDs returns the latest nightly run ID in each log. It omits an ID if another log shows a newer run after it,
 // which means that the first log's directory missed the newer run or was retired. The result always includes "", which
 // represents sweeps without an ID.
-func latestNights(logs []*Results) []string {
+func latestNightlyIDs(logs []*Results) []string {
 	var last, followed []string
 	for _, log := range logs {
 		// Order IDs by first appearance, so that rerunning an old shard does not make its nightly run the latest.
-		var nights []string
+		var ids []string
 		for _, a := range log.attempts {
-			if a.plan.Night != "" && !slices.Contains(nights, a.plan.Night) {
-				nights = append(nights, a.plan.Night)
+			if a.plan.NightlyID != "" && !slices.Contains(ids, a.plan.NightlyID) {
+				ids = append(ids, a.plan.NightlyID)
 			}
 		}
-		if n := len(nights); n > 0 {
-			last = append(last, nights[n-1])
-			followed = append(followed, nights[:n-1]...)
+		if n := len(ids); n > 0 {
+			last = append(last, ids[n-1])
+			followed = append(followed, ids[:n-1]...)
 		}
 	}
 
-	latest := slices.DeleteFunc(slices.Clone(last), func(night string) bool { return slices.Contains(followed, night) })
+	latest := slices.DeleteFunc(slices.Clone(last), func(id string) bool { return slices.Contains(followed, id) })
 	if len(latest) == 0 { // The logs disagree on the order because a shard caught up on an old nightly run.
 		latest = last
 	}
@@ -82,17 +82,17 @@ func latestNights(logs []*Results) []string {
 }
 
 // isRequired reports whether attempt a and its sibling shards must finish for the results to be complete.
-func (r *Results) isOwed(a attempt) bool {
-	return !a.replaced && slices.Contains(r.nights, a.plan.Night)
+func (r *Results) isRequired(a attempt) bool {
+	return !a.replaced && slices.Contains(r.nightlyIDs, a.plan.NightlyID)
 }
 
 // A Gap describes the shards and seeds of a planned sweep that are missing from every directory.
 type Gap struct {
 	sim.Spec
-	Night   string  `json:"night,omitempty"`
-	Dir     string  `json:"dir,omitempty"`     // a directory containing part of the sweep
-	Absent  []Shard `json:"absent,omitempty"`  // shards that never started
-	Missing Ranges  `json:"missing,omitempty"` // seeds with no result; unset for time-limited sweeps
+	NightlyID string  `json:"night,omitempty"`
+	Dir       string  `json:"dir,omitempty"`     // a directory containing part of the sweep
+	Absent    []Shard `json:"absent,omitempty"`  // shards that never started
+	Missing   Ranges  `json:"missing,omitempty"` // seeds with no result; unset for time-limited sweeps
 }
 
 // Gaps returns a Gap for each sweep with missing shards or seeds. Results from any build count toward a sweep.
@@ -102,12 +102,12 @@ func (r *Results) Gaps() (gaps []Gap) {
 		p := a.plan
 		p.Shard.Number = 0 // All shards of a sweep have the same gap.
 		isSame := func(q Plan) bool { return p.sameShard(&q) && p.Timed == q.Timed }
-		if !r.isOwed(a) || slices.ContainsFunc(seen, isSame) {
+		if !r.isRequired(a) || slices.ContainsFunc(seen, isSame) {
 			continue
 		}
 		seen = append(seen, p)
 
-		g := Gap{Spec: ignoreKnown(p.Spec), Night: p.Night, Dir: a.dir, Absent: r.absentShards(p)}
+		g := Gap{Spec: ignoreKnown(p.Spec), NightlyID: p.NightlyID, Dir: a.dir, Absent: r.absentShards(p)}
 		if !p.Timed {
 			g.Missing = Ranges{p.Seeds}.without(r.ranOnAnyBuild[g.Spec])
 		}
@@ -120,12 +120,12 @@ func (r *Results) Gaps() (gaps []Gap) {
 
 // absentShards returns the shards of p that never started during p's nightly run.
 func (r *Results) absentShards(p Plan) (absent []Shard) {
-	if p.Night == "" && r.hasAllSeeds(&p) { // Outside a nightly run, it does not matter which sweep ran a seed.
+	if p.NightlyID == "" && r.hasAllSeeds(&p) { // Outside a nightly run, it does not matter which sweep ran a seed.
 		return nil
 	}
 	for p.Shard.Number = range p.Shard.Count {
 		// A required shard that started but did not finish is reported by Unfinished, which can name its directory.
-		accountsForShard := func(a attempt) bool { return a.plan.sameShard(&p) && (a.complete || r.isOwed(a)) }
+		accountsForShard := func(a attempt) bool { return a.plan.sameShard(&p) && (a.complete || r.isRequired(a)) }
 		if !slices.ContainsFunc(r.attempts, accountsForShard) {
 			absent = append(absent, p.Shard)
 		}
@@ -149,14 +149,14 @@ func (r *Results) hasAllSeeds(p *Plan) bool {
 // shard of the same nightly run.
 func (r *Results) Unfinished() (dirs []string) {
 	for _, a := range r.attempts {
-		makesUp := func(other attempt) bool {
-			return a.plan.Night != "" && other.complete && other.plan.sameShard(&a.plan)
+		completesShard := func(other attempt) bool {
+			return a.plan.NightlyID != "" && other.complete && other.plan.sameShard(&a.plan)
 		}
 		switch {
 		case a.plan == Plan{}:
 			dirs = append(dirs, a.dir)
-		case a.complete || !r.isOwed(a):
-		case !r.hasAllSeeds(&a.plan) && !slices.ContainsFunc(r.attempts, makesUp):
+		case a.complete || !r.isRequired(a):
+		case !r.hasAllSeeds(&a.plan) && !slices.ContainsFunc(r.attempts, completesShard):
 			dirs = append(dirs, a.dir)
 		}
 	}
@@ -168,7 +168,7 @@ func (r *Results) Unfinished() (dirs []string) {
 func (r *Results) Stale() (dirs []string) {
 	for _, f := range r.Findings() {
 		dir := filepath.Dir(f.ReplayFile)
-		isSweptTonight := func(a attempt) bool { return filepath.Clean(a.dir) == dir && r.isOwed(a) }
+		isSweptTonight := func(a attempt) bool { return filepath.Clean(a.dir) == dir && r.isRequired(a) }
 		if f.Fails() && f.ReplayFile != "" && !slices.ContainsFunc(r.attempts, isSweptTonight) {
 			dirs = append(dirs, dir)
 		}
