@@ -200,7 +200,7 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 // error returned by record. The returned error lists every reason the run did not pass.
 func (c *liveCmd) check(t *tool, r *live.Result, runErr error) error {
 	h := r.History
-	p := t.begin(work{unit: "checking the history"})
+	p := t.begin(work{activity: "checking the history"})
 	v := fileResult{File: c.Out, Result: checkHistory(checker.New(), h)}
 	p.end()
 	if v.Verdict == checker.Invalid {

@@ -21,9 +21,10 @@ var progressDelay = 2 * time.Second
 
 // work describes a task whose progress is shown.
 type work struct {
-	unit   string        // plural noun for what is counted, or a description if nothing is counted
-	atMost bool          // the total is only an upper bound
-	limit  time.Duration // time limit; 0 means none
+	activity string        // description of a task that counts nothing; if set, the other fields are ignored
+	unit     string        // plural noun for what is counted
+	atMost   bool          // the total is only an upper bound
+	limit    time.Duration // time limit; 0 means none
 }
 
 // A progress reports on a task that takes longer than progressDelay.
@@ -109,8 +110,8 @@ func (p *progress) text(took time.Duration) string {
 	defer p.mu.Unlock()
 
 	line := fmt.Sprintf("%v: ", took.Round(time.Second))
-	if p.done+p.total == 0 {
-		return line + p.unit
+	if p.activity != "" {
+		return line + p.activity
 	}
 	line += fmt.Sprintf("%s %s, %s/s", report.FormatNumber(p.done), p.unit, formatRate(p.done, took))
 	if p.note != "" {

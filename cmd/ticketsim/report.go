@@ -164,7 +164,7 @@ func (c *reportCmd) read(t *tool) (*report.Report, error) {
 		return nil, err
 	}
 
-	p := t.begin(work{unit: "reading the results"})
+	p := t.begin(work{activity: "reading the results"})
 	defer p.end()
 	all, err := sweep.ReadResults(dirs...)
 	if err != nil {
@@ -182,7 +182,7 @@ func (c *reportCmd) read(t *tool) (*report.Report, error) {
 
 // write saves the report in all formats.
 func (c *reportCmd) write(t *tool, r *report.Report) error {
-	p := t.begin(work{unit: "writing the report"})
+	p := t.begin(work{activity: "writing the report"})
 	defer p.end()
 
 	if err := os.MkdirAll(c.Out, 0o777); err != nil {

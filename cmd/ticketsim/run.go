@@ -208,7 +208,7 @@ func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 		return nil, err
 	}
 
-	p := t.begin(work{unit: "running the replay file"})
+	p := t.begin(work{activity: "running the replay file"})
 	defer p.end()
 	if err := c.replay(s, file, known, r); err != nil {
 		s.Close()
@@ -263,7 +263,7 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 		return nil, err
 	}
 
-	p := t.begin(work{unit: "running the simulation"})
+	p := t.begin(work{activity: "running the simulation"})
 	defer p.end()
 	file, res, err := c.runSeed(s, seed, spec, r)
 	if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {

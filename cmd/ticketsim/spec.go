@@ -184,11 +184,11 @@ func (t *tool) adapter(s sim.Spec) (*adapter.Adapter, error) {
 		return a, nil
 	}
 
-	flag, open, unit := "--client", buildGuest, "compiling the client (about 30 s the first time)"
+	flag, open, activity := "--client", buildGuest, "compiling the client (about 30 s the first time)"
 	if s.Driver != "" {
-		flag, open, unit = "--driver", process.Open, "starting the driver"
+		flag, open, activity = "--driver", process.Open, "starting the driver"
 	}
-	p := t.begin(work{unit: unit})
+	p := t.begin(work{activity: activity})
 	defer p.end()
 	a, err := open(t.ctx, s.ClientName())
 	if err != nil {

@@ -154,7 +154,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 	announcer := t.announcer()
 	var store *sweep.Store
 	if c.Out != "" {
-		p := t.begin(work{unit: "replaying the findings of earlier sweeps"})
+		p := t.begin(work{activity: "replaying the findings of earlier sweeps"})
 		var err error
 		if store, err = sweep.OpenStore(c.Out, client, report.Comment); err == nil {
 			defer store.Close()
@@ -218,7 +218,7 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 		err = store.MarkComplete()
 	}
 	if err == nil {
-		p := t.begin(work{unit: "shrinking the findings"})
+		p := t.begin(work{activity: "shrinking the findings"})
 		err = store.End(t.ctx, c.Jobs.workers())
 		p.end()
 	}
