@@ -35,9 +35,9 @@ type Report struct {
 	Steps    []Step          // outcomes of other CI steps
 	Session  *sweep.Session  // replays findings to generate their HTML pages; may be nil
 
-	Night   string    // the requested nightly run ID, or ""
-	LeftOut []string  // clients omitted because they were not swept in that nightly run
-	Began   time.Time // when the latest sweep began; zero if there is none
+	NightlyID string    // the requested nightly run ID, or ""
+	LeftOut   []string  // clients omitted because they were not swept in that nightly run
+	Began     time.Time // when the latest sweep began; zero if there is none
 
 	Gaps       []sweep.Gap // see [sweep.Results.Gaps]
 	Unfinished []string    // see [sweep.Results.Unfinished]
@@ -50,7 +50,7 @@ type Report struct {
 // complete. This keeps a retired client's old results from affecting every future report. If no sweep has that ID, the
 // report covers all clients and includes a Gap with only the ID set.
 func New(nightlyID string, all ...*sweep.Results) *Report {
-	r := &Report{Night: nightlyID}
+	r := &Report{NightlyID: nightlyID}
 	hasNight := func(results *sweep.Results) bool { return results.HasNightlyID(nightlyID) }
 	anyHasNight := slices.ContainsFunc(all, hasNight)
 	if nightlyID != "" && !anyHasNight {
@@ -117,8 +117,8 @@ func (r *Report) whenText() string {
 		return ""
 	}
 	text := "The latest sweep began on " + r.Began.UTC().Format("2006-01-02 at 15:04 UTC.")
-	if r.Night != "" {
-		text = fmt.Sprintf("This report covers nightly run %s. %s", r.Night, text)
+	if r.NightlyID != "" {
+		text = fmt.Sprintf("This report covers nightly run %s. %s", r.NightlyID, text)
 	}
 	return strings.TrimSpace(text + " " + r.LeftOutText())
 }
