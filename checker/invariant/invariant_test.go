@@ -265,3 +265,10 @@ func TestNoAllocations(t *testing.T) {
 		}
 	}
 }
+
+func TestServerViolationSaysWhoLeads(t *testing.T) {
+	for _, action := range []string{"request A, grant node=1", "request A, B node=1", "request R, N node=1"} {
+		require.Equal(t, []string{"node 0 is the leader"}, play(t, "leader, "+action).Failures()[0].Notes, action)
+		require.Equal(t, []string{"there is no leader"}, play(t, action).Failures()[0].Notes, action)
+	}
+}

@@ -87,6 +87,15 @@ func (s *serverMonitor) fail(e *trace.Event, assumption string, related trace.Ki
 	}
 }
 
+// failNotLeader records that a node other than the leader performed e.
+func (s *serverMonitor) failNotLeader(e *trace.Event, assumption string) {
+	if s.leader == trace.None {
+		s.fail(e, assumption, trace.LeaderChanged, "there is no leader")
+		return
+	}
+	s.fail(e, assumption, trace.LeaderChanged, "node %d is the leader", s.leader)
+}
+
 // Leader implements [facts.Server].
 func (s *serverMonitor) Leader() int16 { return s.leader }
 
@@ -160,9 +169,9 @@ func (s *serverMonitor) recordRequest(e *trace.Event) {
 func (s *serverMonitor) checkGrant(e *trace.Event, l *lock) {
 	switch {
 	case e.Node != s.leader:
-		s.fail(e, rule.LeaseEnds, trace.LeaderChanged, "node %d is the leader", s.leader)
+		s.failNotLeader(e, rule.LeaseEnds)
 	case e.Token <= s.maxToken:
-		s.fail(e, rule.TokenGrows, trace.LockGranted, "token %s was already committed", trace.NumberText(s.maxToken))
+		s.fail(e, rule.TokenGrows, trace.LockGranted, "the next token must exceed %s", trace.NumberText(s.maxToken))
 	case l.held:
 		s.fail(e, rule.LeaseEnds, trace.LockGranted, "token %s holds the lock", trace.NumberText(l.token))
 	}
@@ -207,7 +216,7 @@ func (s *serverMonitor) checkRegrant(e *trace.Event, l *lock) {
 // pending acquire, and a timeout must not be early.
 func (s *serverMonitor) checkDenial(e *trace.Event) {
 	if e.Node != s.leader {
-		s.fail(e, rule.Final, trace.LeaderChanged, "node %d is the leader", s.leader)
+		s.failNotLeader(e, rule.Final)
 	}
 	if e.Owner.Client == trace.None {
 		return
@@ -231,7 +240,7 @@ func (s *serverMonitor) checkDenial(e *trace.Event) {
 func (s *serverMonitor) checkNotFound(e *trace.Event, l *lock) {
 	switch {
 	case e.Node != s.leader:
-		s.fail(e, rule.Final, trace.LeaderChanged, "node %d is the leader", s.leader)
+		s.failNotLeader(e, rule.Final)
 	case l.held && l.token == e.Token:
 		s.fail(e, rule.Final, trace.LockGranted, "token %s holds the lock", trace.NumberText(l.token))
 	}
