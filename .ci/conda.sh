@@ -1,11 +1,11 @@
 # Installs pinned programs for .ci/selftest and .ci/regenerate, which source this file.
 
-# Toolchains for the vendor's clients. They are pinned because the runtime version affects a driver's runs, and
-# therefore the scorecard.
+# Toolchains for the vendor's clients. The versions are pinned because a different runtime can change the simulation
+# results recorded in the scorecard.
 toolchains=(python=3.11.14 pip=26.2.1 rust=1.90.0)
 
 # conda_install installs conda-forge packages with micromamba and prepends them to PATH. The packages are kept in the
-# user's cache because built drivers depend on them.
+# user's cache directory, because drivers built with them still need them after this script exits.
 conda_install() {
   local prefix
   prefix=${XDG_CACHE_HOME:-$HOME/.cache}/ticketing-selftest/$(echo "$*" | cksum | cut -d ' ' -f 1)

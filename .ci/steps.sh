@@ -1,11 +1,13 @@
 # Runs the steps of .ci/nightly or .ci/selftest, which source this file and then call main.
 #
-# Each step is a function named step_NAME, and its status comes from its first failing command. The status and output
-# are saved in OUT/steps/NAME, which the step can access as $keep to store other files. The report lists a passing step
-# only for the current run, and any other step until it is rerun. It also includes every sweep whose --out is under OUT.
+# Each step is a function named step_NAME. A step's status is the status of its first failing command. The status and
+# output are saved in the directory OUT/steps/NAME. A step can save other files there too, using the variable $keep.
 #
-# The script exits with the report's status, which takes all these results into account. Without the report step, it
-# exits with the first failing step's status. A signal stops the current step but preserves its results.
+# The report covers the steps of the current run, and every sweep whose --out directory is under OUT. A step that did
+# not pass in an earlier run stays in the report until it is rerun.
+#
+# If the "report" step runs, its status is the script's exit status. Otherwise the script exits with the status of the
+# first failing step. A signal stops the current step, but the results so far are kept.
 set -uo pipefail
 root=$(dirname "$0")/..
 export GOFLAGS="${GOFLAGS:-} -buildvcs=false"
@@ -73,12 +75,12 @@ record() {
 
 step_report() { run "$ticketsim" report "$out" ${report_flags[@]+"${report_flags[@]}"}; }
 
-# retire_report removes the previous report from $out, so that it cannot be mistaken for the new one if this run fails
-# to write a report. Call it before anything can fail, passing the steps to run.
+# retire_report removes the previous report from $out, so that a run that dies early does not leave a stale report
+# behind. The arguments are the steps about to run. Call it before any command that might fail.
 retire_report() {
   local file
-  # An existing report means the previous run finished. Unless we are only regenerating that report, a new run is
-  # starting, so clear the steps that passed.
+  # If a report exists, the previous run finished and this is a new run, so delete the results of the steps that passed
+  # last time. Keep them if we were only asked to regenerate the report.
   if [ -e "$out/findings.json" ] && [ "$*" != report ]; then
     for file in "$out"/steps/*/exit-status; do
       ! grep -qsx 0 "$file" || rm -rf "${file%/*}"
@@ -103,12 +105,12 @@ main() {
   done
   [ -z "$refused" ] || exit 2
 
-  # A build is identified by the executable's hash. These flags make the hash independent of the machine and directory,
-  # so that the report can merge the shards.
+  # The report merges results from different shards only if their executables have the same hash. These flags make the
+  # executable identical regardless of where it is built.
   local compile=(env CGO_ENABLED=0 go build -C "$root" -trimpath -o "$work/ticketsim")
   # Try to embed VCS information so that findings include the commit. Skip this if there is no .git directory, because
-  # Go would use an enclosing repository instead. Fall back if git fails, for example because another user owns the
-  # clone.
+  # Go would use an enclosing repository instead. If git fails, for example because another user owns the clone, build
+  # without the information.
   { [ -d "$root/.git" ] && "${compile[@]}" -buildvcs=auto ./cmd/ticketsim 2>/dev/null; } ||
     "${compile[@]}" ./cmd/ticketsim || exit 2
   if [ "$ticketsim" != "$work/ticketsim" ]; then

@@ -45,16 +45,18 @@ type grant struct {
 	releasedAgain opIndex // a second release that returned Released, which is a violation
 	notFound      opIndex // the first release to return NotFound; the grant had ended by then
 
-	// reliedOnUntil is when a caller first asked to release the grant. It is Never if none did, and Always if no caller
-	// received the grant.
+	// reliedOnUntil is when a caller first asked to release the grant. It is model.Never if no caller ever asked, and
+	// model.Always (the beginning of time) if no caller received the grant.
 	reliedOnUntil model.Stamp
-	// unrequested is the first release the client sent on its own before reliedOnUntil. It is used only in
-	// explanations.
+	// unrequested is the first release that the client sent on its own while a caller still relied on the grant. It is
+	// used only to explain violations.
 	unrequested opIndex
 
-	// maybeReleased is the first release with an unknown effect. It can end the grant at or after maybeReleasedAt,
-	// which is Never if there is no such release. If the client may have sent a release that the history does not
-	// record, maybeReleased refers to the acquire instead.
+	// maybeReleased is the first release that may or may not have taken effect, and maybeReleasedAt is the earliest
+	// time at which it could have ended the grant. If there is no such release, maybeReleasedAt is model.Never.
+	//
+	// Some histories omit the releases that a client sends on its own. An omitted release has no index, so
+	// maybeReleased holds the index of the acquire instead.
 	maybeReleased   opIndex
 	maybeReleasedAt model.Stamp
 

@@ -40,12 +40,14 @@ type Result struct {
 
 	// Ops is the number of operations in the history.
 	Ops int `json:"operations"`
-	// Grants is the number of grants that could have exposed a violation. If it is 0, a Pass is vacuous. Tainted grants
-	// are excluded. If the declared clock drift lets leases expire immediately, a key's grants count only once a
-	// successful release proves that the key was held.
+	// Grants is the number of grants that could have exposed a violation. If it is 0, a Pass verdict proves nothing.
+	//
+	// Grants affected by a forged reply are not counted. In addition, the declared clock drift can be so large that any
+	// lease may expire immediately, which would explain any overlap. In that case, counting starts on each key with the
+	// first grant that was successfully released.
 	Grants int `json:"grants"`
-	// PorcupineRejects reports whether Porcupine found a key that is not linearizable. It can be false for a Violation
-	// if the budget ran out or the only problem is token order across keys.
+	// PorcupineRejects reports whether Porcupine found a key that is not linearizable. It can be false even if the
+	// verdict is Violation, because Porcupine may run out of budget and does not compare tokens across keys.
 	PorcupineRejects bool `json:"-"`
 	// Violations lists all violations, grouped by property and key, earliest first.
 	Violations []Finding `json:"violations,omitempty"`

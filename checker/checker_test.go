@@ -93,7 +93,7 @@ func TestCounts(t *testing.T) {
 	require.Equal(t, want, got)
 }
 
-// TestFindingsAreBounded has more failing keys than are explained.
+// TestFindingsAreBounded checks that only a limited number of failing keys get their own explanation.
 func TestFindingsAreBounded(t *testing.T) {
 	var all shapeWriter
 	for i := range 3 * findingsMax {

@@ -41,8 +41,8 @@
 // Only the linear pass checks that tokens are unique and increasing across keys, because Porcupine sees one key at a
 // time.
 //
-// The tests compare the result with Porcupine on the unreduced model, and with an exhaustive oracle that shares no code
-// with either.
+// The tests compare this package's verdicts with two references: Porcupine without the reductions described below, and
+// an independently written exhaustive search.
 //
 // # The linear pass
 //
@@ -59,21 +59,23 @@
 //
 // # Porcupine and the reductions
 //
-// Porcupine receives every operation on a key. Its search is exponential in the number of concurrent operations, so
-// four reductions narrow it. They only remove candidate orderings, and the model always sees the real call and return
-// times, so a bug in a reduction could cause a false alarm but never hide a violation. Each reduction also preserves at
-// least one linearization, if any exists:
+// Porcupine receives every operation on a key. Its running time is exponential in the number of concurrent operations,
+// so the checker applies four reductions to narrow the search. A reduction only removes candidate orderings, and the
+// model always sees the real call and return times. A bug in a reduction could therefore cause a false alarm, but could
+// never hide a violation. If the history is linearizable, each reduction leaves at least one valid ordering:
 //
-//   - Call point: Indeterminate, Busy and NotSent are linearized at their call. They are valid in every state and never
-//     restrict later operations, and anything Indeterminate allows stays allowed, so a later instant cannot help.
-//   - Return point: TimedOut and NotFound are linearized at their return. Each claims that something already happened
-//     (the lock was held, the grant ended). Once true, such a claim stays true, so an earlier instant cannot help.
-//   - Token order: The updates, Granted and Released, keep their whole interval but are tried only in token order. The
-//     model accepts no other order.
-//   - Segments: A key with more than 64 operations is split into segments following the linear pass's schedule. Each
-//     segment starts in the previous segment's final state, so together they form one linearization. If the key is
-//     linearizable at all, the schedule is a linearization that respects these boundaries. For such keys, Porcupine
-//     confirms a pass independently, but a rejection relies on the schedule being correct.
+//   - Call point: Operations that return Indeterminate, Busy or NotSent take effect when they are called. They are
+//     valid in every state and never restrict later operations, so there is no benefit in trying a later instant.
+//   - Return point: Operations that return TimedOut or NotFound take effect when they return. These outcomes claim that
+//     something already happened (the lock was held, or the grant ended). Once true, such a claim stays true, so there
+//     is no benefit in trying an earlier instant.
+//   - Token order: Operations that return Granted or Released are called updates. They may take effect at any time
+//     between call and return, but are tried only in token order because the model accepts no other order.
+//   - Segments: If a key has more than 64 operations, they are sorted in the order the linear pass scheduled them and
+//     split into segments. Each segment starts in the previous segment's final state, so together they form one
+//     linearization. Splitting loses nothing, because the schedule is a valid ordering whenever one exists. If
+//     Porcupine accepts every segment, the key is certainly linearizable. If it rejects one, the result is only as
+//     reliable as the schedule.
 //
 // # Reading the code
 //

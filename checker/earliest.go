@@ -7,8 +7,8 @@ import (
 	"ticketing/model"
 )
 
-// earliestFirst returns the findings in chronological order, starting with one that explains the shortest
-// non-linearizable prefix of the history. It overwrites the receiver with the analysis of an arbitrary prefix.
+// earliestFirst returns the findings in chronological order. The first finding explains the point at which the history
+// stopped being linearizable. Locating that point overwrites the analysis, which must be reloaded before further use.
 //
 // The linear pass cannot find the earliest violation by itself, because it works in token order. For example, if a
 // restarted server reissues an old token, the pass blames the valid grant that followed the token's first use.
@@ -34,9 +34,11 @@ func compareFindings(x, y Finding) int { return cmp.Compare(x.position, y.positi
 
 func earliestOf(findings []Finding) Finding { return slices.MinFunc(findings, compareFindings) }
 
-// shortestFailingPrefix returns a finding for the shortest non-linearizable prefix, given best, a finding for the whole
-// history. Linearizability is prefix-closed, so a binary search over return times finds the prefix. It usually ends at
-// best's position, so the search tries that position and the one before it first.
+// shortestFailingPrefix finds the shortest prefix of the history that is not linearizable and returns a finding that
+// explains why. Once a prefix fails, every longer prefix fails too, so a binary search is sufficient.
+//
+// The argument is the earliest finding for the whole history. The shortest failing prefix usually ends at that finding,
+// so the search starts there.
 func (a *analysis) shortestFailingPrefix(best Finding) Finding {
 	h := a.whole
 	returns := make([]model.Stamp, len(h.Ops))
@@ -79,8 +81,9 @@ func (a *analysis) findingsOfPrefix(prefix *model.History) []Finding {
 	return a.findings.list
 }
 
-// truncate fills ops with h's operations as they were known at instant end. Operations that had not yet returned become
-// Indeterminate. Operations called after end cannot affect the prefix, but are kept so that indices remain valid.
+// truncate fills ops with h's operations as they would appear if recording had stopped at the given end time.
+// Operations that had not yet returned become Indeterminate. Operations that had not yet started cannot affect the
+// result, but are kept so that indices remain valid.
 func truncate(ops []model.Op, h *model.History, end model.Stamp) {
 	for i, op := range h.Ops {
 		switch {
@@ -90,8 +93,8 @@ func truncate(ops []model.Op, h *model.History, end model.Stamp) {
 			op.Outcome = model.Indeterminate
 			op.Token = 0
 		default:
-			// An unsent release called after end stays NotSent. If it became Indeterminate, an explanation might claim
-			// that it ended the grant.
+			// Leave a release unchanged if it started after the cutoff and was never sent. Marking it Indeterminate
+			// could produce an explanation that wrongly says this release freed the lock.
 			if op.Outcome != model.NotSent || op.Call.Before(end) {
 				op.Outcome = model.Indeterminate
 			}

@@ -23,9 +23,11 @@ type Finding struct {
 	Count int `json:"count"`
 	// At is when the violation became evident, in nanoseconds on the recorder's clock.
 	At int64 `json:"at_ns"`
-	// Witness holds indices into History.Ops: the operation that cannot be linearized, followed by the operation
-	// that contradicts it, if a single one does. If a client released the grant while its caller relied on it, that
-	// unrequested release comes last.
+	// Witness lists the operations that demonstrate the violation, as indices into History.Ops. In order, they are:
+	//
+	//   - the operation that cannot be linearized
+	//   - the operation that contradicts it, if a single operation is responsible
+	//   - a release that the client sent on its own while a caller still relied on the lock, if there is one
 	Witness []int `json:"-"`
 	// Evidence has one line for each operation in Witness, followed by at least one line that gives the reason.
 	Evidence []string `json:"evidence,omitempty"`
@@ -90,8 +92,9 @@ func (a *analysis) report(v violation) {
 	all.list = append(all.list, f)
 }
 
-// unrequestedRelease returns a release that the client sent on its own and that may have caused v, or none. Such a
-// release could have prematurely ended either v's grant or one of the grants that delay its start.
+// unrequestedRelease looks for a release that no caller asked for and that may have caused the violation by freeing a
+// lock too early. It examines the grant involved in the violation, then the earlier grants that delayed that grant. It
+// returns the release's index, or none.
 func (a *analysis) unrequestedRelease(v violation) opIndex {
 	if v.property != Overlap && v.property != NotFoundWhileHeld && v.property != TokenOrder {
 		return none
@@ -138,8 +141,8 @@ func (a *analysis) explain(v violation) []string {
 	}
 }
 
-// explainEnd explains why g cannot have ended earlier. It omits the quoted operation, which the evidence already
-// describes.
+// explainEnd explains why g cannot have ended earlier. The quoted parameter identifies an operation that the report
+// already describes, so that the explanation does not repeat it.
 func (a *analysis) explainEnd(g *grant, quoted opIndex) (lines []string) {
 	endedBy := a.endedBy(g)
 	if endedBy != g.acquire && endedBy != quoted {

@@ -6,10 +6,11 @@ import (
 	"ticketing/model"
 )
 
-// runLinearPass checks each key in isolation. It schedules every grant as early as possible, in token order, and
-// reports the operations that returned too early even for that schedule.
+// runLinearPass checks each key in isolation. It visits the grants in token order and computes the earliest time at
+// which each could have started and ended. It then reports operations that contradict those times, such as an acquire
+// that succeeded before the previous grant could have ended.
 //
-// After a violation it drops the violated constraint, so that one bug does not cause a cascade of reports.
+// After reporting a violation, it drops the violated constraint so that one bug does not cause a cascade of reports.
 func (a *analysis) runLinearPass() {
 	a.findings = findings{}
 	a.failed = slices.Grow(a.failed[:0], len(a.tails))[:len(a.tails)]
@@ -35,8 +36,9 @@ func (a *analysis) runLinearPass() {
 	a.checkTimeouts()
 }
 
-// checkAcrossKeys repeats the linear pass with one more constraint: no grant starts before a grant with a lower token
-// on any key. It skips the unschedulable keys, so every new violation is due to that constraint.
+// checkAcrossKeys verifies that tokens increase across all keys. It repeats the linear pass, this time requiring grants
+// to start in token order even if their keys differ. Keys whose grants already conflict are skipped, so any new
+// violation must come from the order across keys.
 func (a *analysis) checkAcrossKeys() {
 	if len(a.h.Keys) == 1 {
 		return

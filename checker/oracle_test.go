@@ -34,8 +34,7 @@ const (
 	waits                            // finds the lock held
 )
 
-// oracleEvent is the call or the return of an operation. From its call on an operation may take effect; by its return
-// it must have.
+// An oracleEvent is an operation's call or return. The operation must take effect between these two events.
 type oracleEvent struct {
 	at, order int64
 	op        int

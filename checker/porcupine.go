@@ -8,8 +8,8 @@ import (
 	"ticketing/model"
 )
 
-// segmentOps is the maximum number of operations passed to Porcupine at a time, because its memory use is quadratic in
-// that number. Nearly all simulated histories fit in one segment per key.
+// segmentOps is the maximum number of operations passed to Porcupine at a time. The limit is needed because Porcupine's
+// memory use grows quadratically. Nearly all simulated histories fit in one segment per key.
 const segmentOps = 64
 
 // A search runs Porcupine on [model.Lock], using the reductions in reduce.go to prune candidate orderings.
@@ -31,8 +31,8 @@ type searchState struct {
 	turn int32
 }
 
-// checkKey determines whether the operations on one key are linearizable. It checks them in segments, starting each
-// from the final state of the previous segment's linearization.
+// checkKey determines whether the operations on one key are linearizable. It splits them into segments and checks each
+// segment starting from the state in which the previous one ended.
 func (s *search) checkKey(entries []entry) porcupine.CheckResult {
 	if len(entries) > s.segmentOps {
 		s.sortBySchedule(entries)
@@ -62,9 +62,9 @@ func (s *search) checkKey(entries []entry) porcupine.CheckResult {
 	return porcupine.Ok
 }
 
-// modelFrom returns the model for a segment that starts in the given state. It is model.Lock, except that it also
-// rejects the orders that the reductions exclude. Once the budget is exhausted it rejects everything, which ends the
-// search.
+// modelFrom returns the Porcupine model for a segment that starts in the given state. The model behaves like
+// model.Lock, but also rejects orderings that the reductions in reduce.go rule out. Once the budget is exhausted, it
+// rejects every step in order to end the search.
 func (s *search) modelFrom(start searchState) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return start },

@@ -39,8 +39,8 @@ func (e *entry) phase() int {
 	}
 }
 
-// window returns the interval in which Porcupine may linearize e. It implements the "call point" and "return point"
-// reductions.
+// window returns the interval in which Porcupine may linearize e. For most outcomes this is a single instant; see the
+// "call point" and "return point" reductions in the package documentation.
 func (e *entry) window() (from, to model.Stamp) {
 	called, returned := e.op.Call, e.op.Return
 	switch e.outcome {
@@ -101,7 +101,7 @@ func assignTurns(entries []entry) {
 	}
 }
 
-// sortBySchedule sorts one key's entries by their time in the linear pass's schedule. The entries must initially be in
+// sortBySchedule sorts one key's entries by the time at which the linear pass scheduled them. The input must be in
 // token order.
 func (a *analysis) sortBySchedule(entries []entry) {
 	previous := model.Always // when the previous update takes effect
@@ -125,9 +125,12 @@ func (a *analysis) sortBySchedule(entries []entry) {
 	})
 }
 
-// pinEnd tightens a segment's deadlines so that every linearization ends in a state from which the schedule can
-// continue. No operation may take effect after the segment's last scheduled instant. The last grant's lease must also
-// start exactly on schedule, so that grant and all later entries are pinned to their scheduled instants.
+// pinEnd prevents Porcupine from linearizing a segment so late that the next segment cannot follow it. It tightens the
+// deadlines in two ways, using the schedule computed by the linear pass:
+//
+//   - No operation may take effect after the scheduled end of the segment.
+//   - The last grant, and every operation after it, must take effect on schedule. If that grant started late, its lease
+//     would also expire late and could block a grant in the next segment.
 func pinEnd(segment []entry) {
 	end := segment[len(segment)-1].scheduled
 	pinned := true

@@ -28,8 +28,8 @@ func (a *analysis) checkTimeouts() {
 		}
 	}
 
-	// Walk backward in time. latest[key] is the last grant that could have started before the timed-out acquire
-	// returned.
+	// Visit the timed-out acquires from newest to oldest. For each key, latest[key] tracks the last grant that could
+	// have started before the current acquire returned.
 	slices.SortFunc(timeouts, func(i, j opIndex) int { return a.h.Ops[j].Return.Compare(a.h.Ops[i].Return) })
 	latest := slices.Clone(a.tails)
 	var violations []violation

@@ -15,8 +15,8 @@ import (
 	"ticketing/model/history"
 )
 
-// chartOps is the maximum number of operations in a chart. Charts use the model without reductions, so their cost is
-// exponential in this number.
+// chartOps is the maximum number of operations in a chart. It is small because drawing a chart runs Porcupine's full
+// search, which takes exponential time.
 const chartOps = 12
 
 //go:embed page.html

@@ -272,7 +272,7 @@ func TestReleaseThatLosesRaceWithClose(t *testing.T) {
 	})
 }
 
-// A release that is refused during Close is not undone if its caller repeats it in time.
+// A release that is refused during Close is not reported as unreleased if its caller retries in time.
 func TestCloseForgivesRepeatedRelease(t *testing.T) {
 	small := func(o *client.Options) { o.MaxReleases, o.MaxHeld = 1, 1 }
 	inBubble(t, small, func(t *testing.T, s *clienttest.Server, c *client.Client) {

@@ -116,8 +116,8 @@ func (c *conn) end() {
 // write sends data. It returns an upper bound on the number of bytes sent (rule write-doubt), and an error if the write
 // was short or failed.
 //
-// It sets no deadline, because the core already times out a stalled write. Besides, some transports do not support
-// deadlines, and a stale deadline would break the writes that TLS makes on its own.
+// write does not set a deadline on the stream, because the core already detects stalled writes. In addition, some
+// transports do not support deadlines, and a leftover deadline would break the writes that TLS performs internally.
 func (c *conn) write(stream, raw net.Conn, data []byte) (int, error) {
 	if c.ctx.Err() != nil {
 		return 0, context.Cause(c.ctx)
@@ -143,8 +143,8 @@ func (c *conn) write(stream, raw net.Conn, data []byte) (int, error) {
 	return n, err
 }
 
-// isKernelStream reports whether the byte count of a failed write to stream can be trusted. That holds for TCP and Unix
-// sockets on Unix systems, and for TLS over them. Other transports may report 0 after sending bytes.
+// isKernelStream reports whether stream returns an accurate byte count when a write fails. This is true of TCP and Unix
+// sockets on Unix systems, with or without TLS. Other transports may report 0 even though they sent some bytes.
 func isKernelStream(stream net.Conn) bool {
 	switch s := stream.(type) {
 	case *net.TCPConn, *net.UnixConn:

@@ -51,13 +51,13 @@ type network interface {
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// attemptDelay is the head start each of a host's IP addresses gets before the next one is dialed in parallel (RFC
-// 8305, section 5).
+// attemptDelay is how long to wait for one of a host's IP addresses to connect before also dialing the next (RFC 8305,
+// section 5).
 const attemptDelay = 250 * time.Millisecond
 
-// A tcpDialer is the default dialer. It races all of a host's IP addresses. A plain net.Dialer is not enough, because
-// it waits on an unresponsive address until the context is cancelled and then starts the next dial with the same
-// address.
+// A tcpDialer is the default dialer. If a host has several IP addresses, it dials them concurrently and uses the first
+// that connects. A plain net.Dialer would get stuck if the first address were unresponsive: every dial would start with
+// that address and wait until the context was cancelled.
 type tcpDialer struct {
 	network network
 
@@ -105,9 +105,9 @@ func (d *tcpDialer) dial(ctx context.Context, addr string, progress *dialProgres
 	return winner.conn, winner.err
 }
 
-// sortByUse orders targets from least to most recently tried. With a fixed order, one bad address could permanently
-// shadow the others: it might win every race and fail after connecting, or hang until the dial times out before the
-// next attempt starts.
+// sortByUse orders targets from least to most recently tried, so that every address gets a turn. With a fixed order, a
+// bad first address could keep the others from ever being used. For example, it might always connect first and then
+// fail, or it might hang until the dial times out.
 func (d *tcpDialer) sortByUse(addr string, targets []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -132,9 +132,11 @@ type attempt struct {
 	err    error
 }
 
-// race dials the targets and returns the first successful attempt, or the first failure if none succeeds. It starts the
-// next attempt whenever one fails or attemptDelay elapses, until ctx is done. It waits for all attempts to finish and
-// also returns the number started.
+// race dials the targets concurrently, with staggered starts. It returns the first successful attempt (or the first
+// failure, if none succeeds) and the number of attempts started.
+//
+// Until ctx is done, a new attempt starts whenever an earlier one fails or attemptDelay elapses. Before returning, race
+// cancels any remaining attempts and waits for them to finish.
 func (d *tcpDialer) race(ctx context.Context, targets []string) (_ attempt, started int) {
 	ctx, cancel := context.WithCancel(ctx)
 	results := make(chan attempt)
@@ -180,8 +182,10 @@ func (d *tcpDialer) race(ctx context.Context, targets []string) (_ attempt, star
 	}
 }
 
-// secure wraps stream in TLS, if configured, and completes the handshake. The client only ever closes the underlying
-// stream: a close_notify alert could block on a peer that does not read, and the protocol does not need one.
+// secure wraps stream in TLS, if configured, and completes the handshake.
+//
+// To disconnect, the client closes stream rather than the TLS connection. Closing the TLS connection would send a
+// close_notify alert, which can block if the peer is not reading. The protocol does not need the alert.
 func (l *loop) secure(ctx context.Context, stream net.Conn, addr string) (net.Conn, error) {
 	config := l.tls
 	if config == nil {

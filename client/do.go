@@ -9,12 +9,14 @@ import (
 //
 // If the lock is not granted, Do does not call fn. It returns ErrHeld if the wait expired, and otherwise the error from
 // [Client.Acquire]. Once fn has been called, Do returns only fn's error, so that a failed release cannot mislead the
-// caller into running fn again. The Ending reports the result of the release. After Lost or Gone, someone else may have
-// held the lock while fn ran. After NotEnded, the lock may stay held until its lease expires, because the release
-// either received no reply or exceeded Options.MaxReleases.
+// caller into running fn again.
 //
-// Because fn's error is returned unchanged, it says nothing about the lock Do acquired. For example, if fn uses a
-// Client itself and returns that call's error, the result may match ErrNotSent even though fn ran. Callers that retry
+// The Ending reports the result of the release. Lost and Gone mean that someone else may have held the lock while fn
+// ran. NotEnded means that the release received no reply or was rejected because of Options.MaxReleases, so the lock
+// may stay held until its lease expires.
+//
+// An error from fn is returned unchanged and can look like a failure to acquire the lock. For example, if fn makes its
+// own Client call and returns that call's error, the result may match ErrNotSent even though fn ran. Callers that retry
 // Do on such errors must record whether fn was called. [Retry.Do] never inspects fn's error.
 //
 // Do takes as long as [Client.Acquire], fn and [Grant.Release] combined. There is no try-lock: even with a zero wait,
@@ -26,7 +28,8 @@ import (
 // ErrUnreleased.
 //
 // fn receives ctx unchanged and is called even if ctx is done by the time the lock is granted. Close does not cancel
-// the context. Neither does lease expiry, because the client cannot know when the lease expires. A nil fn is an error.
+// the context. The context is not cancelled when the lease expires either, because the client cannot know when that
+// happens. Do returns an error if fn is nil.
 func (c *Client) Do(ctx context.Context, key string, o AcquireOptions,
 	fn func(ctx context.Context, g *Grant) error) (Ending, error) {
 	return Retry{Tries: 1}.Do(ctx, c, key, o, fn)

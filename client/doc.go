@@ -22,8 +22,9 @@
 //	Release  Released          the lock is free                      nothing
 //	         Lost, Gone        the lease had expired, or may have    check any work that was not fenced
 //
-// With errors.Is, an error matches only its own outcome, even if the context's cause matches another. The exception is
-// an error from the function passed to Do, which is returned unchanged.
+// Use errors.Is to test for these outcomes. An error matches only the outcome of the call that returned it, even if the
+// context was cancelled with another call's error as the cause. The exception is Do, which returns its function's error
+// unchanged.
 //
 // # Time
 //
@@ -36,7 +37,7 @@
 //	Do                         Acquire + the function + Release
 //	Close                      CloseGrace, including the wait for running Do calls
 //
-// An acquire adds 0.1% of its wait to Grace. A transport that is slow to abort a write adds up to 50ms.
+// For an acquire, Grace is extended by 0.1% of the wait. A transport that is slow to abort a write adds up to 50ms.
 //
 // # Safety
 //

@@ -13,8 +13,8 @@ import (
 
 // The outcomes of a failed request. Error.Outcome is one of these.
 var (
-	// ErrBusy means that the service, or the queue for the key, is at capacity. Nothing was granted. It says nothing
-	// about whether the lock is held.
+	// ErrBusy means that nothing was granted because the service, or the queue for the key, is at capacity. The lock
+	// may or may not be held by someone else.
 	ErrBusy = errors.New("busy: the service or the queue for the key is full; try again later")
 	// ErrNotSent means that no byte of the request was sent, so it can never take effect.
 	ErrNotSent = errors.New("not sent")
@@ -33,9 +33,9 @@ var (
 	ErrFull = errors.New("too many pending requests")
 	// ErrClosed means that Close was called.
 	ErrClosed = errors.New("the client is closed")
-	// ErrAuthFailed means that a node rejected Options.Secret. If every node rejects it, waiting requests fail
-	// immediately; otherwise they fail when their wait for a connection ends. The next request makes the client try
-	// again after a backoff.
+	// ErrAuthFailed means that a node rejected Options.Secret. If every node rejects the secret, waiting requests fail
+	// immediately. Otherwise they fail only if they time out waiting for a connection. The failure is not permanent: on
+	// the next request, the client tries again after a backoff.
 	ErrAuthFailed = errors.New("authentication failed")
 	// ErrNoLeader means that the service has no leader, or that the leader has changed.
 	ErrNoLeader = errors.New("no leader")
@@ -45,8 +45,8 @@ var (
 	ErrConnection = errors.New("connection failed")
 )
 
-// ErrUnreleased is wrapped by the error from [Client.Close] if the client gave up on a release, either because no reply
-// arrived or because a function passed to [Client.Do] did not return in time.
+// ErrUnreleased means that [Client.Close] gave up on a release, either because no reply arrived or because a function
+// passed to [Client.Do] did not return in time. Close wraps this error, so test for it with errors.Is.
 var ErrUnreleased = errors.New("a release did not finish, so its lock may be held until its lease ends")
 
 // An Error describes a failed acquire or release. With [errors.Is], it matches:
@@ -55,9 +55,10 @@ var ErrUnreleased = errors.New("a release did not finish, so its lock may be hel
 //   - the context's error and cause, if the context was done before a reply arrived or during a [Retry] backoff;
 //   - context.DeadlineExceeded, if the request could not be sent in time or its reply was overdue.
 //
-// It never matches this package's other sentinel errors, even if the context's cause or the error from Options.Dial
-// does. For example, errgroup.WithContext may cancel a sent acquire with another call's ErrNotSent as the cause, but
-// the resulting Error does not match ErrNotSent.
+// An Error never matches this package's other sentinel errors, even if the context's cause or the error from
+// Options.Dial does. For example, suppose that one call in an errgroup fails with ErrNotSent, making that error the
+// cause of the group's cancellation. An acquire in the same group that was already sent fails with ErrIndeterminate,
+// and its error does not match ErrNotSent.
 type Error struct {
 	Op      string // "acquire" or "release"
 	Key     string // the name of the lock
@@ -143,17 +144,19 @@ func contextError(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", err, contextCause{cause})
 }
 
-// ownErrors lists this package's sentinel errors. They describe a specific call, so they must not leak into another
-// call's error through a context's cause.
+// ownErrors lists this package's sentinel errors. If one call's error is used to cancel another call's context, the
+// second call's error must not inherit these sentinels; see contextCause.
 var ownErrors = []error{
 	ErrBusy, ErrNotSent, ErrIndeterminate, ErrHeld,
 	ErrFull, ErrClosed, ErrAuthFailed, ErrNoLeader, ErrNotConfigured, ErrConnection,
 	ErrUnreleased,
 }
 
-// A contextCause wraps a context's cause, which may be an error from another Client call. It hides that call's result
-// from errors.Is and errors.As but exposes the rest of the error chain. It deliberately has no Unwrap method, which
-// would let both functions bypass the filter.
+// A contextCause wraps a context's cause, which may be an error from another Client call. The wrapper hides this
+// package's errors from errors.Is and errors.As, so that the other call's outcome is not mistaken for the current
+// call's. All other errors in the chain still match.
+//
+// There is deliberately no Unwrap method, because it would expose the hidden errors.
 type contextCause struct{ error }
 
 // Is reports whether the cause matches target, unless target is one of ownErrors.

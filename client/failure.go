@@ -168,8 +168,8 @@ func (s *failureHistory) add(f *failure, o failureKey, leader string) {
 	}
 }
 
-// explain returns the best explanation for a request that fails in the current step, or nil if there is none. A
-// rejected secret takes precedence over all other failures (rule wrong-secret).
+// explain returns the connection failure that best explains why a request just failed, or nil if there is none. An
+// authentication failure takes precedence over all others (rule wrong-secret).
 func (l *loop) explain() *failure {
 	if l.core.SecretRefused() {
 		return l.refusal
@@ -186,8 +186,8 @@ func (l *loop) explain() *failure {
 		return leaderFailure
 	}
 
-	// Blame the current connection only if there is no earlier failure, or if this is the first attempt to reach the
-	// leader after a redirect. Otherwise the previous failure is more informative.
+	// The current connection may simply be slow. An earlier failure is usually more informative, so report the slow
+	// connection only if nothing has failed yet or if it is the first attempt to reach the leader after a redirect.
 	if c := l.current; c != nil && c.failure == nil && (s.last == nil || c.addr == s.leader && leaderFailure == nil) {
 		return &failure{addr: c.addr, text: c.addr + c.waitingFor()}
 	}
@@ -230,8 +230,8 @@ func (c *conn) waitingFor() string {
 	return " has not answered"
 }
 
-// shorten truncates s and replaces unprintable characters, so that it fits on one line. A certificate error, for
-// example, can list every name in the certificate.
+// shorten truncates s and replaces unprintable characters so that the result fits on one line. Some messages are very
+// long: a certificate error, for example, can list every name in the certificate.
 func shorten(s string) string {
 	const lengthMax = 200
 	if len(s) > lengthMax {

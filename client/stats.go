@@ -10,8 +10,8 @@ type Stats struct {
 	Orphans     int // unclaimed grants the client is releasing on its own; almost always 0
 	Connections int // connections that are dialing, open or closing
 
-	// The remaining fields are totals since New. They exclude acquires whose context was already done and calls made
-	// after shutdown completed.
+	// The remaining fields are totals since the client was created. They do not include calls made after shutdown
+	// completed, or calls to Acquire with a context that was already done.
 	Dials         uint64 // connection attempts
 	Granted       uint64 // acquires that were granted
 	TimedOut      uint64 // acquires whose wait expired while the lock was held

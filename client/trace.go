@@ -26,8 +26,8 @@ import "context"
 // Here tracer is a trace.Tracer and duration is a metric.Float64Histogram. For gauges, use [Client.Stats].
 //
 // The hook runs on the caller's goroutine, so a panic in the hook propagates to the caller. A panic does not leak a
-// lock: the client first releases any grant the caller will no longer receive, and still sends any release the panic
-// interrupted. These releases are not traced.
+// lock. If the hook panics after a successful acquire, the client releases the grant. If it panics at the start of a
+// release, the client sends the release anyway. These releases are not traced.
 type Trace func(ctx context.Context, op, key string) func(outcome string, err error)
 
 // startTrace calls the Trace hook, if any, and returns the function to call when the request ends. It never returns

@@ -36,8 +36,9 @@ func (o *Options) check() error {
 		checkTimeout("CloseGrace", o.CloseGrace))
 }
 
-// characterProblem describes the first character that does not belong in any address, or returns "". Even if
-// Options.Dial tolerated the character, the address would not match the node's leader hint.
+// characterProblem describes the first invalid character in addr, or returns "" if there is none. These characters are
+// rejected even if a custom Options.Dial would accept them, because the client can follow a redirect only if addr
+// exactly matches the address the node advertises.
 func characterProblem(addr string) string {
 	for _, r := range addr {
 		switch {

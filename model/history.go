@@ -15,8 +15,8 @@ type History struct {
 	Ops    []Op     // in any order
 	Taints []Taint
 
-	// CallerName, if non-nil, returns the display name of op's caller. It identifies the operation by op.Call. If
-	// CallerName is nil or returns "", reports use "client N", where N is op.Client.
+	// CallerName, if non-nil, returns the name that reports use for an operation's caller. The function should look up
+	// the operation by its Call stamp. If CallerName is nil or returns "", reports use a name such as "client 3".
 	CallerName func(op *Op) string
 }
 
@@ -24,11 +24,13 @@ type History struct {
 type Header struct {
 	// DriftPPM is the maximum drift of the service's clocks relative to the recorder's, in parts per million.
 	DriftPPM uint32
-	// LaneRecorded reports whether the history includes lane releases (see Op.Lane). If it does not, the client may
-	// have released any grant that arrived after its caller gave up.
+	// LaneRecorded reports whether the history includes the releases that clients send on their own (see Op.Lane). If
+	// they are not included, the checker must assume that a client may have released any grant that arrived after the
+	// caller gave up.
 	LaneRecorded bool
-	// CheckTimeouts asserts that an acquire times out only if its key was held (assumption a-timeout) and that the
-	// history includes every acquire on its keys. If it is false, TimedOut is always linearizable.
+	// CheckTimeouts makes the checker verify that an acquire times out only if the lock was held
+	// (assumption a-timeout). The history must then include every acquire of its keys, because an unrecorded holder
+	// would make a valid timeout look wrong. If CheckTimeouts is false, the checker accepts every timeout.
 	CheckTimeouts bool
 }
 
@@ -37,8 +39,9 @@ func (h *Header) LeaseFloor(leaseMillis uint32) int64 {
 	return int64(leaseMillis) * (1e6 - int64(h.DriftPPM)) // a millisecond is 1e6 ns, so no division is needed
 }
 
-// A Taint records that the server forged a reply for a key. All operations with the same key and token are treated as
-// Indeterminate, as are all timeouts on the key.
+// A Taint records that the server forged a reply with the given key and token. Outcomes that may have come from the
+// forged reply cannot be trusted, so the model treats them as Indeterminate. This applies to every operation with that
+// key and token, and to every acquire of the key that timed out.
 type Taint struct {
 	Token uint64 // 0 if the reply had no token
 	Key   int32  // index into History.Keys

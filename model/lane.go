@@ -15,12 +15,12 @@ type grantUse struct {
 	releaseCalled Stamp // when a caller first asked to release the grant, successfully or not, or Never
 }
 
-// allowsLaneRelease reports whether a client-initiated release that starts at the given instant may end the grant. This
-// is allowed only if no caller relies on the grant: either it was never delivered, or its caller has already asked to
-// release it.
+// allowsLaneRelease reports whether the client may release the grant on its own at the given instant. The client may do
+// so only if no caller relies on the grant: either the caller never received the grant, or the caller has already asked
+// to release it.
 //
-// The model ignores any other lane release as unrequested. Even if the server freed the lock, the caller still believes
-// it holds it, so a second grant during the lease violates mutual exclusion.
+// The model ignores a release that is not allowed. The server may have freed the lock, but the caller still acts as the
+// holder, so granting the lock again during the lease violates mutual exclusion.
 func (u grantUse) allowsLaneRelease(at Stamp) bool {
 	return !u.delivered || u.releaseCalled.Before(at)
 }

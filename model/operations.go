@@ -10,7 +10,7 @@ import (
 // Operations converts the history into Porcupine operations for the [Lock] model. The result points into h.Ops.
 //
 // The history must be valid (see package history). Porcupine's running time is exponential in the number of concurrent
-// operations, so use package checker for large histories. It handles valid histories of any size.
+// operations. For large histories, use package checker, which has no such limitation.
 func (h *History) Operations() []porcupine.Operation {
 	var operations []porcupine.Operation
 	for op, outcome := range h.Outcomes() {
@@ -33,16 +33,16 @@ func Operation(op *Op, outcome Outcome) porcupine.Operation {
 // Outcomes yields every operation along with the outcome that the model should check. This is normally the recorded
 // outcome, with the following exceptions:
 //
-//   - An operation whose reply may be forged (see [Taint]) is Indeterminate, because the reply proves nothing.
-//   - A lane release (see [Op.Lane]) is Indeterminate if the recorder never saw its grant.
-//   - A lane release that starts while a caller relies on the grant is NotSent, so that it cannot end the grant. A
-//     caller relies on a grant it receives until it asks to release it.
-//   - An Indeterminate acquire whose grant arrived late is Granted.
+//   - An operation whose reply may be forged (see [Taint]) becomes Indeterminate, because the reply proves nothing.
+//   - A client-initiated release (see [Op.Lane]) becomes Indeterminate if the history has no matching grant.
+//   - A client-initiated release becomes NotSent if a caller received the grant and has not yet asked to release it.
+//     The caller still relies on the lock, so the model must treat it as held.
+//   - An Indeterminate acquire becomes Granted if its grant arrived after the caller gave up.
 //
 // Outcomes also yields an Indeterminate release for each request that the history implies but does not list:
 //
 //   - the first attempt of a resent release that returned NotFound
-//   - the lane release of a late grant, if the history does not record lane releases
+//   - the client's release of a late grant, if the history omits client-initiated releases
 func (h *History) Outcomes() iter.Seq2[*Op, Outcome] {
 	return func(yield func(*Op, Outcome) bool) {
 		tainted := h.tainted()

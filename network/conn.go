@@ -42,7 +42,7 @@ type write struct {
 	n       int    // bytes accepted
 	held    []byte // bytes not yet accepted
 
-	reserved bool `state:"unused: Reserve"` // Reserve already drew this write's faults; it may not have started yet
+	reserved bool `state:"unused: Reserve"` // Reserve has drawn the faults for the current or next write
 	promised int  `state:"unused: Reserve"` // total bytes reserved
 	short    bool `state:"unused: Reserve"` // Reserve returned fewer bytes than requested
 }

@@ -8,8 +8,8 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// Take processes a slot that the caller has just taken from q. The returned event is never nil and is valid until the
-// next call. Take panics if n did not arm the slot.
+// Take processes a slot that the caller has just taken from q and returns the resulting event. The event is never nil
+// and is valid until the next call to Take. Take panics if the network did not schedule the slot.
 func (n *Net) Take(q *clock.Queue, src choice.Source, slot int) *Event {
 	c, i := n.connOf(slot)
 	k := &n.conns[c]
@@ -48,8 +48,8 @@ func (n *Net) newEvent(kind EventKind, c Conn, s Side) *Event {
 	return &n.event
 }
 
-// HostOf returns the host that will receive the event in the given queue slot. It returns NoHost for an incoming dial,
-// because the TCP handshake completes even if the listening process is paused.
+// HostOf returns the host that must be running to handle the event in the given queue slot. It returns NoHost for an
+// incoming dial, because a TCP handshake completes even while the listening process is paused.
 func (n *Net) HostOf(slot int) Host {
 	c, i := n.connOf(slot)
 	k := &n.conns[c]
@@ -134,8 +134,8 @@ func (n *Net) countReceived(k *conn, s Side) {
 	}
 }
 
-// deliverEOF delivers the EOF from s to its peer. If the peer is a dialer with a pending write, it receives EventWrote
-// first.
+// deliverEOF delivers the EOF sent by side s to its peer. If the peer is a dialer with a pending write, the write
+// completes first, so that EventWrote precedes EventClosed.
 func (n *Net) deliverEOF(q *clock.Queue, c Conn, s Side) *Event {
 	k := &n.conns[c]
 	if s == Dialer || !k.write.pending {

@@ -10,8 +10,8 @@
 //     EventClosed; a failed dial produces only EventClosed. The acceptor receives either nothing, or one EventAccepted
 //     and then exactly one EventClosed. A crashed host receives no more events for its old connections.
 //  2. Each write by the dialer completes with one EventWrote, which reports how many bytes the transport accepted.
-//     EventWrote precedes EventClosed but may arrive long after Close. It can be omitted only if the connection ends
-//     first. Writes by the acceptor have no completion event.
+//     EventWrote precedes EventClosed but may arrive long after Close. If the connection ends during the write,
+//     EventWrote may never arrive. Writes by the acceptor have no completion event.
 //  3. Accepted bytes are in flight immediately, so a reply to them can arrive before EventWrote.
 //  4. Each side receives a prefix of the bytes accepted from its peer, in order, split or coalesced arbitrarily.
 //  5. Close shuts down both directions. Bytes already accepted still arrive, possibly much later, unless a fault drops

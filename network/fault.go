@@ -9,8 +9,8 @@ import (
 // An Injector decides which faults occur in a [Net] and is notified of each one. Its methods must not call back into
 // the Net.
 type Injector interface {
-	// Draw decides whether to inject f now. It returns 0 for no fault, or a number in [1, variants] that selects a
-	// variant, such as the byte at which a write stops.
+	// Draw decides whether to inject f now. It returns 0 to skip the fault, or a number in [1, variants] to select a
+	// variant of it. For a short write, for example, the variant determines how many bytes are written.
 	Draw(src choice.Source, f fault.Fault, variants int) int
 	// Inject is called just before f takes effect on connection c.
 	Inject(f fault.Fault, c Conn)
@@ -28,8 +28,8 @@ var (
 	probeCrash        = probe.New("net.crash")         // a crash ended one side of a connection
 )
 
-// fault asks the Injector whether to inject f on the current connection. It returns 0 for no fault, or a variant in [1,
-// variants].
+// fault asks the Injector whether to inject f on the current connection. It returns the selected variant, numbered from
+// 1, or 0 if the fault should not occur.
 func (n *Net) fault(src choice.Source, f fault.Fault, variants int) int {
 	if n.healed || variants < 1 {
 		return 0

@@ -196,8 +196,8 @@ func (n *Net) end(q *clock.Queue, c Conn, s Side) {
 	}
 }
 
-// endSilently ends the stream from s without notifying the peer. If the peer is the dialer, it waits forever. If it is
-// the acceptor, it times out after KeepAlive so that the connection can eventually be reused.
+// endSilently ends the stream from side s without notifying the peer. A dialer never finds out that the acceptor is
+// gone. An acceptor notices a missing dialer when its keep-alive times out, which allows the connection to be reused.
 func (n *Net) endSilently(q *clock.Queue, c Conn, s Side) {
 	p := &n.conns[c].pipe[s]
 	p.blackHole = true
@@ -277,9 +277,9 @@ func (n *Net) reset(q *clock.Queue, c Conn, variant int) {
 	n.endWrite(q, c)
 }
 
-// Crash simulates a crash of host h, which stops listening and loses all its connections without receiving any events.
-// Peers receive any in-flight bytes and then EventClosed, though faults may suppress either. Dials that have not yet
-// reached h stay in flight.
+// Crash simulates a crash of host h. The host stops listening and loses all its connections without receiving any
+// events. Each peer normally receives the bytes in flight and then EventClosed, but a fault may drop the bytes or hide
+// the crash from the peer. Dials that have not yet reached the host stay in flight.
 func (n *Net) Crash(q *clock.Queue, src choice.Source, h Host) {
 	n.SetListening(h, false)
 	for i := range n.conns {

@@ -38,8 +38,8 @@ type Net struct {
 	current Conn          `state:"scratch"` // the connection to which faults are attributed
 }
 
-// Reset initializes n with no connections, partitions or listeners. n will use the queue slots [base, base+n.Slots()),
-// which must be idle. Reset panics if an option is out of bounds.
+// Reset initializes the network with no connections, partitions or listeners. The network will use the queue slots
+// [base, base+n.Slots()), which must be idle. Reset panics if an option is out of bounds.
 func (n *Net) Reset(o Options, base int) {
 	n.opts = o.withDefaults()
 	n.base = base
@@ -58,8 +58,8 @@ func (n *Net) Reset(o Options, base int) {
 // Slots returns the number of queue slots that n uses.
 func (n *Net) Slots() int { return n.opts.Conns * slotsPerConn }
 
-// SetProbes makes n record coverage probe hits in c. A nil c disables counting. Reset and CopyFrom preserve this
-// setting.
+// SetProbes sets the counters in which the network records coverage probe hits. Passing nil disables counting. Reset
+// and CopyFrom preserve this setting.
 func (n *Net) SetProbes(c *probe.Counts) { n.probes = c }
 
 // SetListening sets whether h accepts dials.
@@ -100,8 +100,9 @@ func (n *Net) buffer() int {
 // Resume re-enables faults after Heal.
 func (n *Net) Resume() { n.healed = false }
 
-// Heal disables all faults until Resume or Reset. It ends partitions and stalls, resumes blocked writes and enlarges
-// small buffers. A connection that died silently (black hole, half-open, lost dial) stays dead until a side closes it.
+// Heal disables all faults until the next call to Resume or Reset. It ends partitions and stalls, resumes blocked
+// writes and enlarges small buffers. It does not repair black-holed connections, half-open connections or lost dials,
+// which remain unresponsive until one side closes them.
 func (n *Net) Heal(q *clock.Queue) {
 	n.healed = true
 	clear(n.partitions)
@@ -130,8 +131,8 @@ func (n *Net) Heal(q *clock.Queue) {
 	}
 }
 
-// CopyFrom makes n a deep copy of src, reusing n's memory. It keeps n's probe counters and discards n's unreported
-// losses.
+// CopyFrom makes n a deep copy of src, reusing existing memory. Probe counters are not copied. Any losses that have not
+// been collected with n.TakeLosses are discarded.
 func (n *Net) CopyFrom(src *Net) {
 	n.losses = n.losses[:0]
 	n.opts = src.opts
@@ -145,8 +146,9 @@ func (n *Net) CopyFrom(src *Net) {
 	}
 }
 
-// AppendState appends the canonical encoding of n, with times relative to now. Two Nets that were Reset with the same
-// arguments behave identically if both their own encodings and their queues' encodings match.
+// AppendState appends the canonical encoding of the network, with times relative to now. Two networks with equal
+// encodings behave identically, provided that they were Reset with the same arguments and that their event queues also
+// have equal encodings.
 func (n *Net) AppendState(now clock.Time, dst []byte) []byte {
 	e := state.Encoder{Dst: dst}
 	e.Bool(n.healed)

@@ -13,14 +13,14 @@ import (
 type Options struct {
 	Hosts int // number of hosts, at most 64; default 2
 	Conns int // simultaneous connections, including closing ones, at most MaxConns; default 8
-	// Buffer limits the bytes in flight in each direction. A dialer that exceeds it blocks; an acceptor that exceeds it
-	// has its connection reset. The default is 65536.
+	// Buffer limits the bytes in flight in each direction. When the buffer is full, a write by the dialer blocks, and a
+	// write by the acceptor resets the connection. The default is 65536.
 	Buffer int
-	// Chunks limits how many in-flight writes in each direction have their own arrival time. Additional writes are
-	// coalesced with the last one. The default is 8.
+	// Chunks is the maximum number of separate writes in flight in each direction. Once the limit is reached, a new
+	// write is merged with the previous one and arrives at the same time. The default is 8.
 	Chunks int
-	// Cuts limits the number of offsets at which a fault can split a read or stop a write. The offsets are evenly
-	// spaced and include the first and last. By default, every offset is possible.
+	// Cuts limits the number of offsets at which a fault can split a read or stop a write. The allowed offsets are
+	// spread evenly from the start of the data to its end. By default, every offset is allowed.
 	Cuts int
 
 	DelayMin  clock.Time // minimum one-way latency; default 0

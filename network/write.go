@@ -40,9 +40,9 @@ func (n *Net) Write(q *clock.Queue, src choice.Source, c Conn, s Side, data []by
 	}
 }
 
-// Reserve reserves up to size additional bytes for the dialer's next write on c and returns the number reserved. It
-// supports dialers that need a byte count immediately, as send(2) provides. Reserve may be called repeatedly until it
-// returns less than size.
+// Reserve reserves buffer space for the dialer's next write on c. It returns the number of bytes reserved, which is at
+// most size. Use it to simulate send(2), which must report immediately how many bytes it accepted. Reserve may be
+// called again to extend the reservation, as long as every earlier call reserved the full amount.
 //
 // The dialer must be open and have no pending write. Before the next event, it must call Write with exactly the number
 // of bytes reserved, even if that is zero. The resulting EventWrote signals that c is writable again or, if Failed is
@@ -99,8 +99,8 @@ func (n *Net) writeDialer(q *clock.Queue, src choice.Source, c Conn, data []byte
 	}
 }
 
-// drawWriteSize randomly chooses how many bytes of a size-byte write are accepted. If a fault makes the write fail or
-// halt at that point, it sets the corresponding flag in w.
+// drawWriteSize randomly chooses how many bytes of a write the transport accepts, up to size. If a fault makes the
+// write fail or block after those bytes, drawWriteSize also sets w.failed or w.halted.
 func (n *Net) drawWriteSize(src choice.Source, w *write, size int) int {
 	if variant := n.fault(src, fault.WriteError, n.numCuts(size+1)); variant > 0 {
 		w.failed = true
@@ -141,8 +141,8 @@ func (n *Net) freeSpace(c Conn) int {
 	return max(0, n.buffer()-k.pipe[Dialer].size()) // Resume may have made the buffer smaller
 }
 
-// acceptHeld moves as much of the pending write as fits into the send buffer. Once the whole write is accepted, it
-// schedules EventWrote.
+// acceptHeld moves bytes from the pending write into the send buffer until the buffer is full. If no bytes remain,
+// acceptHeld schedules EventWrote.
 func (n *Net) acceptHeld(q *clock.Queue, src choice.Source, c Conn) {
 	w := &n.conns[c].write
 	if !w.pending || w.halted || q.Armed(n.slot(c, slotWrote)) {

@@ -51,8 +51,8 @@ func Decide(f *trace.Failure, s Spec) Decision {
 // livenessRules are the rules against hung calls and tight retry loops. They apply however the server behaves.
 const livenessRules rule.Set = 1<<rule.Returns | 1<<rule.Closes | 1<<rule.Paced
 
-// needsCorrectServer reports whether a failure indicates a client bug only if the server behaved correctly. The checks
-// argument holds the selected checks that the failure violates.
+// needsCorrectServer reports whether a misbehaving server could make even a correct client violate the given property.
+// The checks argument is the set of enabled checks that failed.
 func needsCorrectServer(propertyID string, checks spec.Checks) bool {
 	if checks != 0 {
 		return checks&spec.Checks(livenessRules) == 0
@@ -83,8 +83,8 @@ func (v Verdict) Compare(other Verdict) int {
 	return slices.Index(severity, v) - slices.Index(severity, other)
 }
 
-// Decisive returns the failure that determines the verdict for a run configured by s: the most severe failure that
-// counts, or the first one in case of a tie. It returns nil if no failure counts.
+// Decisive returns the failure that determines a run's verdict. It filters the failures with [Decide] and picks the
+// most severe one, preferring the first in case of a tie. It returns nil if all failures are filtered out.
 func Decisive(failures []*trace.Failure, s Spec) (decisive *trace.Failure) {
 	for _, f := range failures {
 		if Decide(f, s) == Counts && (decisive == nil || VerdictOf(f).Compare(VerdictOf(decisive)) < 0) {

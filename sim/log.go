@@ -8,14 +8,14 @@ import (
 // logLinesMax is the maximum length of [Log.Lines].
 const logLinesMax = 10
 
-// A Log is an excerpt of the client logs relevant to a violation. It can differ between runs of the same seed, for
-// example if it includes a process ID, so nothing else in a [Result] depends on it.
+// A Log is an excerpt of the client logs relevant to a violation. Logs can contain values such as process IDs that
+// differ between runs of the same seed. To keep results reproducible, nothing else in a [Result] depends on the Log.
 type Log struct {
 	// Clients lists the clients involved in the violation, in ascending order. If the violation does not identify a
 	// client, all clients are listed.
 	Clients []int16 `json:"clients"`
-	// Lines holds the last ten lines the clients logged up to the failing step. It is empty if the evidence already
-	// quotes the log.
+	// Lines holds the last ten lines the clients logged up to the failing step. It is empty if [Result.Evidence]
+	// already quotes the log.
 	Lines []trace.LogLine `json:"lines,omitempty"`
 }
 

@@ -26,7 +26,8 @@ func headerOf(p cluster.Params, a *adapter.Adapter) *trace.Header {
 }
 
 // listParameters lists the fields of params by group. Each nested struct forms a group, and the remaining fields form
-// the "cluster" group. Names are omitted, as are zero values, which mean "off" or "default".
+// the "cluster" group. It omits strings such as keys and addresses. It also omits zero values, which mean "off" or
+// "default".
 func listParameters(params cluster.Params) []trace.Parameter {
 	var general, grouped []trace.Parameter
 	for field, v := range reflect.ValueOf(params).Fields() {
@@ -46,9 +47,10 @@ func listParameters(params cluster.Params) []trace.Parameter {
 	return slices.Concat(general, grouped, listFaults(&params))
 }
 
-// listFaults lists the rates and budgets of the enabled faults. It omits variants, which share their family's rate. It
-// also omits faults that are enabled by default, since they occur only after another fault or when the network reaches
-// a limit.
+// listFaults lists the rate and budget of each enabled fault. Two kinds of fault are left out:
+//
+//   - Variants of another fault, which have no rate of their own.
+//   - Faults that are enabled by default. These occur only as a result of another fault or of a network limit.
 func listFaults(p *cluster.Params) (list []trace.Parameter) {
 	for f := range fault.All {
 		if row := f.Row(); p.Rates[f] == 0 || row.Family != fault.None || row.Default != 0 {

@@ -32,8 +32,8 @@ type variation struct {
 	usesOtherRuns bool // involves other simulations or copies, so it cannot explain a failure in the first run
 }
 
-// variations returns the variations to try for a client. Order matters: each variation that passes rules out one cause
-// of nondeterminism, which narrows down the diagnosis if a later one fails.
+// variations returns the ways in which a run is repeated to check that it is deterministic. The order matters for
+// diagnosis: by the time one variation fails, the earlier ones have ruled out other causes.
 func variations(s Spec) []variation {
 	if s.Driver != "" { // A driver shares no memory with the simulator or with earlier runs.
 		return []variation{{
@@ -84,8 +84,12 @@ func variations(s Spec) []variation {
 // CloneInterval returns a value for [Config.CloneEvery] that copies the cluster a few times during r's run.
 func (r *Result) CloneInterval() int64 { return r.Steps/copiesPerRun + 1 }
 
-// runPredecessor runs a seed just below first.Seed, so that the next run starts with used clients. Depending on i, it
-// uses the default mix, uses the same scenario as first, or stops halfway to leave entries in the clients' tables.
+// runPredecessor runs a different seed on r, to test whether state left in the clients affects the next run. Successive
+// values of i cycle through three kinds of run:
+//
+//   - a run of the default scenario mix
+//   - a run of the same scenario as the original
+//   - a run that is stopped halfway, leaving entries in the clients' tables
 func runPredecessor(r *Runner, _ *Config, first *Result, i int) error {
 	c := Config{Spec: first.Spec, StepsMax: comparedSteps}
 	switch i % 3 {
@@ -168,8 +172,8 @@ func (r *Runner) runBaseline(seed uint64, c Config) (b baseline, err error) {
 	return b, err
 }
 
-// isCompared reports whether e must also appear when the run is repeated. Report-only events are excluded because they
-// can differ once the cluster has been copied.
+// isCompared reports whether e is included when two runs of a seed are compared. Events that exist only for display in
+// reports are skipped, because a copy of the cluster may not reproduce them exactly.
 func isCompared(e *trace.Event) bool { return !e.Kind.ForReports() }
 
 // A difference describes the first point at which two runs diverge.
@@ -226,9 +230,11 @@ var clientOutputs = []trace.Kind{
 	trace.DialStarted, trace.FrameWritten, trace.WriteStarted, trace.ConnClosed, trace.OutcomeReached, trace.StepEnded,
 }
 
-// result returns the result for a seed whose runs diverged under v. If the first run broke a rule, that violation
-// remains the verdict because it reveals more about the bug, and the divergence is added to the evidence. However, if
-// an exact repetition did not reproduce the violation, the seed is unreliable and the divergence becomes the verdict.
+// result returns the Result for a seed whose two runs differed. Normally it reports the nondeterminism.
+//
+// If the first run also broke a rule, that violation says more about the bug, so it is reported instead and the
+// difference is added as evidence. The exception is a violation that did not recur in an exact repetition, since the
+// seed cannot be relied on to reproduce it.
 func (d *difference) result(v *variation) Result {
 	res, f := d.results[0], d.failure(v)
 	byChance := v.exact && d.results[1].ID() != res.ID()
@@ -242,8 +248,8 @@ func (d *difference) result(v *variation) Result {
 	return res
 }
 
-// failure describes the difference exposed by v. It leaves Site empty, because a nondeterministic client can diverge at
-// any point and under any variation.
+// failure converts the difference into a Failure. It leaves Site empty because Site must be the same for every
+// occurrence of a bug, whereas a nondeterministic client can diverge at a different point each time.
 func (d *difference) failure(v *variation) *trace.Failure {
 	f := &trace.Failure{Property: property.Nondeterminism}
 	if d.blamesClient() {

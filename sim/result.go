@@ -33,8 +33,9 @@ type Result struct {
 	Failure *trace.Failure `json:"-"`
 	// Log is set only if the verdict is Violation and the client implements [adapter.Logger], as guests and drivers do.
 	Log *Log `json:"log,omitempty"`
-	// Violations lists the [trace.Failure.ID] of every violation that counts or was accepted as known. Trace violations
-	// come first, in chronological order, followed by history violations.
+	// Violations lists the [trace.Failure.ID] of each violation that counts against the run (see [Decide]) or was
+	// accepted as known. Violations found during the run come first, in chronological order. Those found afterward by
+	// the linearizability checker come last.
 	Violations []string `json:"violations,omitempty"`
 	// Incomplete reports whether the run ended early or failed for a reason other than a violation. An incomplete run
 	// cannot pass, even if all its Violations are later accepted as known.
@@ -60,8 +61,8 @@ type Result struct {
 // known violations all identify failures by this ID.
 func (r *Result) ID() string { return cmp.Or(trace.JoinID(r.Property, r.Symptom), r.Verdict.String()) }
 
-// Fails reports whether r counts as a failure. Any verdict other than [Pass] counts, unless it reports a server
-// assumption that the scenario breaks deliberately.
+// Fails reports whether r counts as a failure. Every verdict other than [Pass] is a failure, with one exception: if the
+// scenario makes the server misbehave on purpose, detecting that misbehavior is the expected result.
 func (r *Result) Fails() bool {
 	return r.Verdict != Pass && Decide(&trace.Failure{Property: r.Property}, r.Spec) != Expected
 }

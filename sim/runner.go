@@ -30,8 +30,8 @@ const (
 	// stepsAfterFailure limits how many steps a run continues after it fails. Nearly all runs finish sooner, but a
 	// broken client may never become quiescent.
 	stepsAfterFailure = 4096
-	// scrambleSteps is how many steps of an unrelated simulation continueOnCopy runs on the original cluster, to expose
-	// any memory it shares with the copy.
+	// scrambleSteps is the length of the unrelated simulation that continueOnCopy runs on the original cluster after
+	// copying it. If the two clusters accidentally share memory, that simulation corrupts the copy and exposes the bug.
 	scrambleSteps = 256
 )
 
@@ -63,8 +63,8 @@ type Runner struct {
 	firstDeadlines deadlines // the clients' initial deadlines in the latest run
 }
 
-// deadlines holds one deadline per client. Repeated runs compare the initial deadlines separately, because they are the
-// only client output that produces no trace event.
+// deadlines holds the time at which each client next wants to be woken. Unlike other client output, the initial
+// deadlines do not appear in the trace, so the determinism check has to compare them separately.
 type deadlines = [trace.MaxClients]trace.Time
 
 // NewRunner returns a Runner that tests the client provided by a. If a is nil, it tests this module's client core.
@@ -77,8 +77,8 @@ func NewRunner(a *adapter.Adapter) *Runner {
 	return r
 }
 
-// Close releases any resources held by the Runner's clients; the core holds none. Calling Run again creates new
-// clients.
+// Close releases any resources held by the Runner's clients. It is not needed for the default client. The Runner
+// remains usable: the next call to Run creates new clients.
 func (r *Runner) Close() error {
 	if r.spare == nil {
 		return r.cluster.Close()
@@ -86,8 +86,11 @@ func (r *Runner) Close() error {
 	return errors.Join(r.cluster.Close(), r.spare.Close())
 }
 
-// Spec returns the canonical form of s with r's client filled in. It returns an error if s is invalid, names an unknown
-// scenario or a different client, or fails [CheckApplicable], or if r's adapter is incomplete.
+// Spec returns the canonical form of s, with the Runner's client filled in. It returns an error if:
+//
+//   - s is invalid or fails [CheckApplicable]
+//   - s names an unknown scenario, or a client other than the Runner's
+//   - the Runner's adapter lacks New or Traits
 func (r *Runner) Spec(s Spec) (Spec, error) {
 	own, _ := Spec{Client: r.adapter.Name, Driver: r.adapter.Driver}.Canonical() // Only the client matters.
 	s, err := s.Canonical()
@@ -107,8 +110,9 @@ func (r *Runner) Spec(s Spec) (Spec, error) {
 	return s, CheckApplicable(s, r.adapter)
 }
 
-// CheckApplicable returns an error if s selects a check or fault that the adapter's client does not support, or a fault
-// that belongs to a different scenario. A group is supported if any of its members is.
+// CheckApplicable returns an error if s selects a check or fault that the client does not support, or a fault that is
+// reserved for a different scenario. A group of checks or faults is accepted if the client supports at least one
+// member.
 func CheckApplicable(s Spec, a *adapter.Adapter) error {
 	if err := scenario.CheckFaults(s, a); err != nil {
 		return err
@@ -189,8 +193,8 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 	return res, nil
 }
 
-// score returns which of the selected invariants the run exercised while the server was behaving correctly. It leaves
-// Broken empty; Result.decide fills it in once it knows which failures count.
+// score reports which of the selected invariants the run exercised, ignoring anything after the server first
+// misbehaved. The Broken field is left empty for Result.decide to fill in.
 func (r *Runner) score(selected rule.Set) invariant.Score {
 	score := r.cluster.Score()
 	if r.cluster.ServerAtFault() {
@@ -230,8 +234,8 @@ func (r *Runner) mustCatchServer() bool {
 	return r.cluster.Quiescent() || r.cluster.Overdue() // An early stop can hide a lease that never expires.
 }
 
-// checkSelfTest returns a failure if the invariants missed a deliberate server fault, or if they reported the
-// scenario's server fault even though it was never injected.
+// checkSelfTest verifies the invariant checker itself in scenarios where the server misbehaves on purpose. It returns a
+// failure if the checker missed the misbehavior, or reported it in a run where it did not happen.
 func (r *Runner) checkSelfTest(run *summary.Run, scenarioName string) []*trace.Failure {
 	isDeclared := func(f *trace.Failure) bool { return scenario.Declares(scenarioName, f.Property) }
 	var note string
@@ -246,8 +250,9 @@ func (r *Runner) checkSelfTest(run *summary.Run, scenarioName string) []*trace.F
 	return []*trace.Failure{{Property: property.SelfTest, Notes: []string{note}}}
 }
 
-// checkEnding returns a failure if the run stopped before the cluster became quiescent. If an earlier failure stopped
-// the run, that failure takes precedence, and the step-limit failure only marks the result as incomplete.
+// checkEnding returns a failure if the run stopped before the cluster became quiescent. A run that was stopped by an
+// earlier failure is treated as having reached its step limit. This marks the result as incomplete but does not change
+// the verdict.
 func (r *Runner) checkEnding() []*trace.Failure {
 	switch c := r.cluster; {
 	case c.Quiescent(), c.Halted():

@@ -42,24 +42,26 @@ type Config struct {
 	// Spec specifies what to simulate. It may omit the client, because a Runner always uses its own.
 	Spec
 
-	// FailFast ends the run at the first failure that counts (see [Decide]). By default the run continues for up to
-	// 4,096 more steps, so that one broken rule does not mask others in [Result.Score].
+	// FailFast stops the run as soon as it fails (see [Decide]). By default the run continues for up to 4,096 more
+	// steps, so that [Result.Score] also shows any other rules the client breaks.
 	FailFast bool
 	// Source, if not nil, supplies all random draws instead of the seed. It is used for replaying and shrinking.
 	Source choice.Source
 	// StepsMax, if positive, lowers the scenario's step limit. A run that reaches the limit is reported as [Unknown].
 	StepsMax int64
-	// CloneEvery, if positive, replaces the cluster with a copy of itself every CloneEvery steps, which must not affect
-	// the result. This tests the copying code the model checker relies on. CloneEvery is ignored unless the client
-	// implements [adapter.Cloner].
+	// CloneEvery, if positive, replaces the cluster with a copy of itself every CloneEvery steps. This tests the
+	// copying code that the model checker relies on: a correct copy does not change the result. CloneEvery is ignored
+	// unless the client implements [adapter.Cloner].
 	CloneEvery int64
 	// NewClients makes the Runner create new clients instead of reusing them, in case a buggy Reset leaves state behind
 	// from an earlier run. It is ignored for sandboxed clients, which always start from a clean state.
 	NewClients bool
-	// Repeat checks that the run is deterministic. The simulation runs once with new clients, then up to a hundred more
-	// times in ways that must not affect the result: unchanged, without reusing read buffers, after other simulations,
-	// and on copies of the cluster. The first difference is reported as a client-determinism or nondeterminism failure.
-	// If the original run already breaks a rule, that violation remains the verdict.
+	// Repeat checks that the run is deterministic. The simulation runs once with new clients and is then repeated up to
+	// a hundred times. Some repetitions are exact. Others make a change that should not matter: they use fresh read
+	// buffers, run after other simulations, or continue on a copy of the cluster.
+	//
+	// The first difference is reported as a "client-determinism" or "nondeterminism" failure. If the original run
+	// already breaks a rule, that violation remains the verdict.
 	//
 	// Repeat implies FailFast. The callbacks below are called only for the first run.
 	Repeat bool

@@ -16,12 +16,12 @@ const (
 	clients patterns = "sim/example/..."
 )
 
-// notation lists the wire functions and methods that convert between messages and text. They are allowed because they
-// never handle encoded frames.
+// notation lists the functions and methods of package wire that convert messages to and from readable text. The
+// checkers may call these, because none of them encodes or decodes a frame.
 var notation = strings.Fields("String Describe Error ParseText")
 
-// checkCodec reports uses of the client codec's functions, variables and constants. Types and enum constants are
-// allowed.
+// checkCodec reports each place where p uses a function, variable or constant from the client's codec (package wire).
+// Using the codec's types and enum constants is allowed.
 func checkCodec(r *report, p *packages.Package) {
 	for name, o := range p.TypesInfo.Uses {
 		if o.Pkg() == nil || o.Pkg().Path() != modulePath+"client/wire" {

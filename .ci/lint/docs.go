@@ -8,8 +8,8 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// checkDocs reports packages and exported names without a doc comment. A comment on a group of constants or variables
-// covers its members. Unlike golint and its successors, it does not exempt common methods such as String.
+// checkDocs reports packages and exported names without a doc comment. A group of constants or variables may share one
+// comment. Unlike golint and its successors, checkDocs does not exempt common methods such as String.
 func checkDocs(r *report, p *packages.Package) {
 	check := func(name *ast.Ident, doc string) {
 		if name.IsExported() && doc == "" {

@@ -13,11 +13,11 @@ import (
 	"ticketing/model/trace"
 )
 
-// A Checker checks all invariants and assumptions, one event at a time. Once its tables are large enough for a run, it
-// allocates only to report a violation. It is not safe for concurrent use.
+// A Checker checks a trace against the rules for clients and the assumptions about the server, one event at a time.
+// Once its buffers have grown to fit a run, it allocates only to report a violation. It is not safe for concurrent use.
 //
-// The "state" struct tags, defined by package state, explain why CopyFrom or AppendState may omit a field. Note that
-// "unused" only means that model checker runs do not need the field.
+// The "state" struct tags explain why CopyFrom or AppendState may omit a field; see package state. A field tagged
+// "unused" is not needed by the model checker, but other runs do use it.
 type Checker struct {
 	config  facts.Config  `state:"config"`
 	options demux.Options `state:"config"` // the core's options; valid only if policy is set
@@ -89,8 +89,9 @@ func (c *Checker) Wants(kind trace.Kind) bool { return !kind.ForReports() }
 
 // Observe checks the next event. The caller may reuse e after Observe returns.
 //
-// The server is checked only until its first violation. Clients are checked for the whole run, but failures marked
-// [trace.Failure.AfterServerFault] may not be their fault.
+// The server is checked only until its first violation, whereas clients are checked for the whole run. Once the server
+// has misbehaved, client failures are marked with [trace.Failure.AfterServerFault], because the server may have caused
+// them.
 func (c *Checker) Observe(e *trace.Event) {
 	if e.Fault != fault.None && e.Fault.Row().Breaks != "" {
 		c.found.ServerAtFault = true
@@ -120,8 +121,8 @@ func (c *Checker) Observe(e *trace.Event) {
 	}
 }
 
-// affectsClient reports whether e happens inside a client without being one of its inputs or actions, such as a crash
-// or clock jump. These events carry the client's clock reading.
+// affectsClient reports whether e is something that happens to a client, such as a crash or clock jump, rather than an
+// ordinary input or action. These events include the time on the client's clock.
 func affectsClient(e *trace.Event) bool {
 	switch e.Kind {
 	case trace.ClientCrashed, trace.ClientStopped, trace.ClockJumped:
@@ -132,8 +133,9 @@ func affectsClient(e *trace.Event) bool {
 	return false
 }
 
-// observeClient checks and records a client event, after first checking for actions that became overdue before it.
-// Contract checks run before policy checks, so a mistake that violates both is reported as a contract violation first.
+// observeClient processes one client event. It first reports any time limits that the client missed since its previous
+// event, and then checks and records the new one. Contract checks run before policy checks, so a mistake that violates
+// both is reported as a contract violation first.
 func (c *Checker) observeClient(cl *client, e *trace.Event) {
 	v := &cl.view
 	v.Event = e
@@ -209,11 +211,11 @@ func (c *Checker) CopyFrom(src *Checker) {
 }
 
 // AppendState appends a canonical encoding of the checker's state to dst. Call it between steps. Server times are
-// encoded relative to now, and client times relative to the current clock readings.
+// encoded relative to now, and each client's times are encoded relative to its entry in readings.
 //
-// In model checker runs, two checkers with equal encodings reach the same verdicts on all later events. This does not
-// hold for other runs, because the encoding omits state the model checker never needs: its runs have no healthy periods
-// between fault bursts, and its clients have no slack and never wake late.
+// The encoding is meant only for the model checker, where two Checkers with equal encodings reach the same verdicts on
+// all later events. It omits the state needed for situations that arise only in other runs: healthy periods between
+// fault bursts, and clients that react slowly or wake late.
 func (c *Checker) AppendState(now trace.Time, readings [trace.MaxClients]trace.Time, dst []byte) []byte {
 	e := facts.Encoder{Dst: dst}
 	c.server.encode(now, &e)

@@ -40,7 +40,7 @@
 //	OutcomeReached    call 1 returns NotSent
 //
 // NotSent claims that no byte left the client, but the call is marked as sent. The checker therefore reports a
-// violation of rule not-sent, citing the outcome and the earlier FrameSent as evidence.
+// violation of the "not-sent" rule, citing the outcome and the earlier FrameSent as evidence.
 //
 // A client can also violate a rule by doing nothing. If the last event were ConnEnded, the call would have to return
 // within the same step, or within the client's slack. Failing to do so is reported as an omission.

@@ -22,8 +22,8 @@ type Config struct {
 
 	Traits trace.Traits // the clients' declared features and timing bounds
 
-	// Policy enables the policy checks for clients that use this module's core. It holds their options, with defaults
-	// applied. If Policy is nil, clients are checked only against the contract.
+	// Policy, if non-nil, enables the policy checks, which apply only to this module's own client. It must hold the
+	// client's options, with defaults applied. If Policy is nil, clients are checked only against the contract.
 	Policy *demux.Options
 }
 

@@ -168,7 +168,7 @@ func TestPolicyCanBeLeftOut(t *testing.T) {
 	require.Empty(t, broken(play(t, script)))
 }
 
-// The checks change no fact, even when they report a violation.
+// Checks never modify the facts, even when they report a violation.
 func TestChecksOnlyReadTheFacts(t *testing.T) {
 	for _, example := range examples(t) {
 		config, all := parse(t, example.script)
@@ -195,7 +195,7 @@ func TestChecksOnlyReadTheFacts(t *testing.T) {
 	}
 }
 
-// Of a round that has ended, the checker keeps only its owner and its grant.
+// Once a lock has been acquired and released, the checker keeps only the owner and grant records.
 func TestWhatHasEndedIsForgotten(t *testing.T) {
 	const rounds = 200
 	script := "Slack=10ms: leader"
@@ -217,7 +217,7 @@ func TestWhatHasEndedIsForgotten(t *testing.T) {
 	}
 }
 
-// A counterexample shows the life of the request that a note names, and so needs its event.
+// If a note mentions a request, the failure must include its event so that the counterexample can follow the request.
 func TestNeedlessCloseNamesItsOldestRequest(t *testing.T) {
 	f := play(t, "[two], hang up").Failures()[0]
 	require.Equal(t, trace.FrameWritten, f.Request.Kind)

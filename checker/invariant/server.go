@@ -51,8 +51,8 @@ type lock struct {
 	latest   trace.Time // the lease must have expired by this time
 }
 
-// An acquire records how the server handled one owner ID. An owner can have several requests because some clients
-// resend acquires (assumption a-owner).
+// An acquire records how the server handled the acquire requests with one owner ID. There can be several such requests,
+// because some clients resend them (assumption a-owner).
 type acquire struct {
 	pending         uint8 // requests that nodes have read but not yet executed
 	denied, granted bool
@@ -131,9 +131,9 @@ func (s *serverMonitor) observe(e *trace.Event) {
 			s.restartLeases(e.At)
 		}
 	case trace.ClockJumped:
-		// A forward jump in a node's clock ends both leases and waits early. The fault should be reported under
-		// a-lease, so shorten only the expected waits. Otherwise an early timeout could be reported under a-final
-		// first.
+		// When a node's clock jumps forward, leases expire early and waiting acquires time out early. Only the first
+		// violation is reported, and it should be the early lease expiry (assumption a-lease). Tolerate the early
+		// timeouts so that they are not reported first.
 		if e.Client == trace.None {
 			s.shortenWaits(max(0, e.Jump))
 		}
@@ -182,7 +182,7 @@ func (s *serverMonitor) checkGrant(e *trace.Event, l *lock) {
 			s.fail(e, rule.Final, trace.AcquireDenied, "this owner was already sent a timed-out or busy reply")
 		case a.pending == 0:
 			s.fail(e, rule.LineWhole, trace.RequestRead, "no acquire with this owner is pending")
-		case a.pending == 1 && e.Lease < a.lease: // With several requests pending, the lease may be an earlier one's.
+		case a.pending == 1 && e.Lease < a.lease: // With several pending, any of their leases could apply.
 			s.fail(e, rule.LeaseEnds, trace.RequestRead, "the acquire asked for a lease of %d ms", a.lease)
 		default:
 			a.pending--
@@ -200,8 +200,9 @@ func (s *serverMonitor) checkGrant(e *trace.Event, l *lock) {
 	s.updateNextExpiry()
 }
 
-// checkRegrant checks that a repeated acquire receives only the grant its owner already holds, as assumption a-owner
-// permits. Any other grant would give the lock a second holder and is reported under a-lease.
+// checkRegrant checks the server's response to a resent acquire. The server may repeat the grant that the owner already
+// holds (assumption a-owner). Any other grant would give the lock a second holder, which violates the "a-lease"
+// assumption.
 func (s *serverMonitor) checkRegrant(e *trace.Event, l *lock) {
 	a := s.acquireOf(e.Owner)
 	switch {
@@ -235,8 +236,8 @@ func (s *serverMonitor) checkDenial(e *trace.Event) {
 	}
 }
 
-// checkNotFound checks that a "not-found" reply comes from the leader and does not refer to the token currently holding
-// l.
+// checkNotFound validates a "not-found" reply. The reply must come from the leader and must not refer to the token that
+// currently holds the lock.
 func (s *serverMonitor) checkNotFound(e *trace.Event, l *lock) {
 	switch {
 	case e.Node != s.leader:
@@ -297,8 +298,9 @@ func (s *serverMonitor) minDuration(ms uint32) trace.Time {
 	return trace.Time(ms) * (million * million / (million + s.driftPPM))
 }
 
-// maxDuration returns the longest simulated time that a lease can last after a leader starts its timer. A new leader
-// extends the lease by twice the drift bound, to allow for its predecessor's clock, and its own clock may be slow.
+// maxDuration returns the longest simulated time that a lease can last after a leader starts its timer. In the worst
+// case, the leader's clock is slow, its timer fires late, and it has just taken over. A new leader extends each lease
+// by twice the maximum drift to allow for error in the previous leader's clock.
 func (s *serverMonitor) maxDuration(ms uint32) trace.Time {
 	slow := million * million / (million - s.driftPPM)
 	return trace.Time(ms)*((slow+1)*(million+2*s.driftPPM)/million+1) + s.maxLag

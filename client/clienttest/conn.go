@@ -76,8 +76,9 @@ func (s *Server) open(node int16, conn net.Conn) {
 	s.running.Go(func() { s.write(c, slot) })
 }
 
-// evict disconnects the oldest unauthenticated peer and returns its slot, or -1 if there is none. To lock out a
-// legitimate client, peers without the secret would have to open connsMax connections during its handshake.
+// evict disconnects the oldest unauthenticated peer and returns its slot, or -1 if there is none. This keeps peers that
+// lack the secret from occupying every slot. Choosing the oldest protects a legitimate client that has just connected
+// and is still authenticating.
 func (s *Server) evict() int32 {
 	oldest := -1
 	for i, c := range s.conns {

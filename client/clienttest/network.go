@@ -23,9 +23,9 @@ type Network struct {
 	random    *rand.Rand
 }
 
-// NewNetwork returns a network that opens connections with dial, such as [DialTCP]. If dial is nil, it connects to the
-// in-memory listeners created by [Network.Listen]. An in-memory connection is a [net.Pipe], so a write blocks until it
-// is read.
+// NewNetwork returns a Network that calls dial to open connections. Pass [DialTCP] to use TCP, or nil to connect to the
+// in-memory listeners created by [Network.Listen]. An in-memory connection is a [net.Pipe], so a write blocks until the
+// peer reads the data.
 func NewNetwork(dial func(ctx context.Context, addr string) (net.Conn, error)) *Network {
 	n := &Network{dial: dial, listeners: map[string]*listener{}, conns: map[*conn]struct{}{}}
 	if dial == nil {
@@ -76,8 +76,8 @@ func (n *Network) HoldReplies(hold bool) {
 	}
 }
 
-// FailWrite makes the next write by any client fail with EPIPE. sent limits the number of bytes actually delivered, and
-// reported is the byte count that Write returns.
+// FailWrite makes the next write by any client fail with EPIPE. The sent argument is the maximum number of bytes to
+// deliver, and the reported argument is the byte count that Write returns.
 func (n *Network) FailWrite(sent, reported int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

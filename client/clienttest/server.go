@@ -24,8 +24,9 @@ type Options struct {
 	// in full, so frequent leader changes can keep a lease from ever expiring.
 	PreserveLeases bool
 
-	// Wire04 makes the server speak wire 0.4, without key sets, for clients other than package client. Nodes and
-	// Secret must then pass wire04.CheckCluster.
+	// Wire04 makes the server use version 0.4 of the wire protocol, except for multi-key requests. It is meant for
+	// testing other clients, since package client supports only version 0.3. If Wire04 is set, Nodes and Secret must
+	// satisfy wire04.CheckCluster.
 	Wire04 bool
 	// Fingerprint identifies the cluster in wire 0.4. It defaults to wire04.DefaultFingerprint.
 	Fingerprint wire04.Fingerprint
@@ -35,12 +36,12 @@ type Options struct {
 	// Addrs lists the addresses the nodes advertise. It defaults to the listeners' addresses.
 	Addrs []string
 
-	// Refused, if set, is called for each rejected connection. Calls are serialized. It must not block or call the
-	// Server.
+	// Refused, if set, is called for each rejected connection. It is never called concurrently, and it must not block
+	// or call the Server's methods.
 	Refused func(client net.Addr, why string)
 
-	// Observe, if set, is called with each state machine event and the name of the lock it refers to. It must not
-	// block, call the Server, or retain e.
+	// Observe, if set, is called for each event in the server's state machine, with the name of the lock involved. The
+	// function must not block, call the Server's methods, or retain e.
 	Observe func(e *server.Event, key string)
 
 	// Violation, if set, is injected into every grant whose token is a multiple of ViolationEvery (default 20).
@@ -181,9 +182,11 @@ func (s *Server) ClientOptions() client.Options {
 	return client.Options{Addrs: s.Addrs, Secret: s.opts.Secret, Dial: s.Network.Dial, Grace: 10 * time.Second}
 }
 
-// SetLeader makes the given node the leader; -1 leaves the server without one. The old leader disconnects its clients,
-// or on wire 0.4 redirects their queued acquires. A new leader drops all queued acquires, and by default restarts all
-// leases. SetLeader panics if there is no such node.
+// SetLeader makes the given node the leader. Pass -1 to leave the server without a leader. SetLeader panics if there is
+// no such node.
+//
+// The old leader disconnects its clients; with Options.Wire04, it redirects their queued acquires instead. The new
+// leader drops all queued acquires and, unless Options.PreserveLeases is set, restarts all leases.
 func (s *Server) SetLeader(node int) {
 	s.lock()
 	defer s.unlock()

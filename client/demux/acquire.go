@@ -8,13 +8,13 @@ import (
 const (
 	second = Time(time.Second)
 
-	// serverSecond is how long the client allows for each second of an acquire's wait. It includes a 0.1% margin
-	// because the server times the wait and its clock may run slightly slow.
+	// serverSecond is the longest that one second on the server's clock is assumed to last. The server measures an
+	// acquire's wait on its own clock, which may run slightly slow, so the client adds a 0.1% margin.
 	serverSecond = second + second/1000
 )
 
-// acquire handles InputAcquire. It queues a caller's request for a lock under a new owner, or rejects it immediately if
-// the client is shutting down or full (rule own-capacity).
+// acquire handles InputAcquire by assigning the request a new owner ID and queuing it. The request is rejected
+// immediately if the client is shutting down or has reached MaxAcquires (rule own-capacity).
 func (m *Machine) acquire(in *Input) {
 	mustBeValid(checkAcquire(in.Key, in.Wait, in.Lease))
 	m.mustBeNew(in.Op)

@@ -44,15 +44,17 @@ func (m *Machine) scheduleRedial(c *conn, reason Reason) {
 	m.delayNextDial(c, reason)
 }
 
-// blameless reports whether c closed through no fault of its node, that is, because a caller cancelled (rule proven). A
-// connection that had an overdue reply is never blameless; otherwise repeated cancellations could pin the client to a
-// broken node.
+// blameless reports whether c was closed only because a caller cancelled a request. The node is not at fault in that
+// case, so the client reconnects to it (rule proven).
+//
+// If any reply on c was overdue, blameless returns false. Otherwise repeated cancellations could keep the client
+// reconnecting to a broken node.
 func (c *conn) blameless(reason Reason) bool { return reason == ReasonCancel && !c.hadOverdue }
 
 // chooseNextNode updates the leader hint and the round-robin cursor after connection c has ended.
 func (m *Machine) chooseNextNode(c *conn, reason Reason) {
-	// If following a leader hint produced no reply, ignore the next hint (rule one-hint). Otherwise two nodes that
-	// redirect to each other would keep the client from ever trying a third.
+	// If a leader hint led to this node but the node never answered a request, discard any new hint (rule one-hint).
+	// Otherwise two nodes that redirect to each other would keep the client from ever trying a third.
 	if c.hinted && !c.proven {
 		m.count(probeOneHintUnproven)
 		m.hint = 0
@@ -71,19 +73,19 @@ func (m *Machine) chooseNextNode(c *conn, reason Reason) {
 	}
 }
 
-// delayNextDial starts the backoff after c ends and counts the failure, so that the next backoff in the same class is
-// longer (rule pacing).
+// delayNextDial starts the backoff period after connection c ends. It also counts the failure, so that repeated
+// failures of the same kind cause longer delays (rule pacing).
 func (m *Machine) delayNextDial(c *conn, reason Reason) {
 	class := backoffClass[reason]
 	backoff := m.backoffOf(class)
 	d, capped := backoff.delay(m.failures[class])
 	if capped {
-		// Stop counting. A higher count would not change the delay, but would make equivalent states look different to
-		// the model checker.
+		// The delay is already at its cap, so stop counting failures. A higher count would only make equivalent states
+		// look different to the model checker.
 		m.count(probePacingCapped)
 	} else if !c.blameless(reason) && !m.draining {
-		// The backoff does not grow after a cancellation, which is not the node's fault, or during shutdown, when time
-		// is short.
+		// Increase the backoff. This is skipped after a cancellation because the node is not at fault, and during
+		// shutdown because time is short.
 		m.failures[class]++
 	}
 
@@ -106,8 +108,9 @@ func (m *Machine) backoffOf(class uint8) Backoff {
 	}
 	backoff := byClass[class]
 
-	// A single node with the wrong secret must not cause long delays in reaching the others (rule wrong-secret). Until
-	// every node has rejected the secret, lower the cap to Lost.Cap, but not below Auth.Base.
+	// The authentication backoff can grow very long, but one misconfigured node should not delay dials to the others
+	// (rule wrong-secret). Until every node has rejected the secret, use the shorter cap for lost connections, raised
+	// to Auth.Base if necessary.
 	if class == classAuth && !m.allRefused() {
 		backoff.Cap = min(b.Auth.Cap, max(b.Auth.Base, b.Lost.Cap))
 	}
@@ -124,8 +127,8 @@ func (b Backoff) delay(earlier uint8) (d Time, capped bool) {
 }
 
 // jitter returns a pseudorandom delay in [d/2, d], so that clients that failed together do not all redial together. To
-// stay stateless, it uses the gth output of SplitMix64 seeded with Options.Jitter, where g is the next dial's
-// generation.
+// avoid storing generator state, it computes the value with SplitMix64 from the seed (Options.Jitter) and the next
+// dial's sequence number.
 func (m *Machine) jitter(d Time) Time {
 	if m.opts.Jitter == 0 {
 		return d
@@ -147,10 +150,11 @@ func (m *Machine) handleError(c *conn, code []byte) {
 		m.count(probeBackoffNoLeader)
 		m.hint = 0
 
-		// Shrink the dial timeout. Otherwise, during a long election, one unresponsive node would make each pass over
-		// the addresses slower than the last. Do not reset it completely, though: no_leader may come from a partitioned
-		// follower while the real leader is just slow to admit clients. Keep the value from the last timed-out dial to
-		// a hinted leader.
+		// Bring the dial timeout back down. During a long election, the client cycles through the nodes many times, and
+		// a single unresponsive node would otherwise double the timeout on every cycle.
+		//
+		// However, this error may come from a partitioned follower while the real leader is just slow to accept
+		// connections. If a dial to a reported leader has timed out, keep the longer timeout that resulted.
 		m.dialDoublings = m.hintDoublings
 		m.closeCurrent(ReasonNoLeader)
 	case wire.CodeNotActive:

@@ -13,9 +13,11 @@ type conn struct {
 	hadOverdue    bool  // a reply has been overdue on this connection; never cleared
 	superseded    bool  // a notice named a different leader since the last successful leader check
 
-	// checkBy is the deadline for the leader check's reply, or Never if none is expected. During the handshake, it is
-	// the deadline for the whole dial. For later checks, it is when the reply becomes overdue or, once checkOverdue is
-	// set, when the reply is declared missing. Replies to requests can extend that last deadline up to checkLimit.
+	// checkBy is the deadline for the reply to the leader check, or Never if no reply is expected. The first check is
+	// part of the handshake and shares the dial's deadline.
+	//
+	// Later checks time out in two stages. When checkBy first passes, checkOverdue is set and checkBy is extended. When
+	// it passes again, the connection is closed. Replies to other requests can postpone the close until checkLimit.
 	checkBy      Time
 	checkLimit   Time
 	checkOverdue bool
@@ -42,8 +44,8 @@ const (
 	closing                  // ended, but still waiting for InputClosed and for the result of any outstanding write
 )
 
-// frameRef refers to a request in an outstanding write. A reply can settle the request before the write returns,
-// freeing its slot for reuse, so seq is used to detect stale references.
+// frameRef refers to a request in an outstanding write. If the reply arrives before the write returns, the request's
+// slot is freed and may be reused. Comparing seq detects such stale references.
 type frameRef struct {
 	slot int32
 	seq  uint64
@@ -76,8 +78,8 @@ func (m *Machine) hasQueued() bool {
 	return m.pending.queue.len(releases) > 0 || m.pending.queue.len(acquires) > 0 || m.lane.queued > 0
 }
 
-// wantsDial reports whether something is queued, there is no current connection to carry it, and a slot is free for a
-// new one. It does not consider the backoff (rule pacing).
+// wantsDial reports whether the client needs a new connection for its queued requests and has a free connection slot.
+// The dial may still have to wait for the backoff to elapse (rule pacing).
 func (m *Machine) wantsDial() bool {
 	return m.cur == 0 && m.hasQueued() && m.used < len(m.conns)
 }
@@ -124,19 +126,19 @@ func (m *Machine) dialLimit() Time {
 	return min(Time(m.opts.DialTimeout)<<m.dialDoublings, Time(m.opts.DialTimeoutMax))
 }
 
-// growDialLimit doubles the dial timeout, up to DialTimeoutMax, after dialing c timed out.
+// growDialLimit doubles the dial timeout, up to DialTimeoutMax. It is called when the dial for c times out.
 //
-// With a fixed timeout, the client could never connect if DNS resolution always took slightly longer. It could also
-// starve at a busy node that admits clients one at a time, by repeatedly giving up before its turn and rejoining the
-// back of the queue.
+// A fixed timeout could keep the client from ever connecting, for example if DNS resolution always took slightly too
+// long. Similarly, if a busy node admitted clients one at a time, the client could keep giving up before its turn and
+// rejoining the back of the queue.
 func (m *Machine) growDialLimit(c *conn) {
 	if m.dialLimit() < Time(m.opts.DialTimeoutMax) {
 		m.count(probeDeadlineDialGrows)
 		m.dialDoublings++
 	}
 	if c.hinted {
-		// This node is reportedly the leader and may need the longer timeout, so do not let a no_leader error from
-		// another node reset it.
+		// This node is reportedly the leader and may just be slow. Save the longer timeout so that it is not reset when
+		// another node replies with a no_leader error.
 		m.hintDoublings = m.dialDoublings
 	}
 }
@@ -219,8 +221,8 @@ func (m *Machine) endConnection(c *conn, reason Reason) {
 	m.scheduleRedial(c, reason)
 }
 
-// endSent handles a sent request whose connection closed. A release is retried if possible, and an acquire becomes
-// Indeterminate. It reports whether the request was requeued.
+// endSent handles a sent request whose connection closed, and reports whether the request was requeued. A release is
+// retried if possible, whereas an acquire ends as Indeterminate.
 func (m *Machine) endSent(slot int32) bool {
 	if m.pending.reqs.at(slot).side == releases {
 		return m.retryRelease(slot)
@@ -247,8 +249,9 @@ func (m *Machine) expireConnection(by Time) {
 	}
 }
 
-// extendCheck extends an expired leader check's deadline in the same way as a release's (rule overdue). The first
-// expiry marks the reply overdue. After that, the deadline is extended only while other replies keep arriving.
+// extendCheck gives the node more time to answer a leader check whose deadline has passed (rule overdue). The first
+// call marks the reply as overdue and always extends the deadline. Later calls extend it only if the node is still
+// answering other requests. Releases time out in the same way.
 func (m *Machine) extendCheck(c *conn) {
 	if c.checkOverdue {
 		c.checkBy = max(c.checkBy, m.awaitedUntil(c.checkLimit))
@@ -261,9 +264,9 @@ func (m *Machine) extendCheck(c *conn) {
 	c.checkLimit = m.missingAtLatest()
 }
 
-// connectionTimer returns when the current connection c times out, or Never, and the reason to report when closing it.
-// The time is the earliest of the dial or leader check deadline, the shutdown failover deadline, and the write
-// deadline.
+// connectionTimer returns the earliest deadline on the current connection c, or Never if there is none. It also returns
+// the reason to report if that deadline passes. The dial, a leader check, a write, and failover during shutdown can
+// each impose a deadline.
 func (m *Machine) connectionTimer(c *conn) (Time, Reason) {
 	at, reason := c.checkBy, ReasonDial
 	if c.handshakeDone {

@@ -8,8 +8,8 @@ type timer struct {
 	side side
 }
 
-// before reports whether a fires before b. Ties are broken by side and arrival, so that the firing order does not
-// depend on the layout of the heap.
+// before reports whether timer a fires before timer b. On a tie, releases come before acquires and older requests
+// before newer ones, so the firing order does not depend on the layout of the heap.
 func (a *timer) before(b *timer) bool {
 	if a.at != b.at {
 		return a.at < b.at

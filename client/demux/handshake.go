@@ -8,8 +8,8 @@ import "ticketing/client/wire"
 // send a redirect or an error. This lets the client confirm that it has reached the leader without risking a real
 // request (rule handshake).
 //
-// A new connection moves through unchallenged, challenged, checking and ready. If the node later becomes suspect, the
-// connection returns to checking via checkOnDemand (rule one-hint) or checkDue (rules overdue, heartbeat).
+// A new connection goes through the phases "unchallenged", "challenged", "checking" and "ready". The check is repeated
+// if the node announces a different leader (rule one-hint) or is slow to respond (rules overdue, heartbeat).
 type phase uint8
 
 const (
@@ -21,8 +21,8 @@ const (
 	challenged                 // the digest is in conn.buf; this phase ends within the step
 )
 
-// handleChallenge puts the digest that answers the server's challenge into the write buffer. At the end of the step,
-// flush adds the first leader check and writes both.
+// handleChallenge computes the digest for the server's challenge and stores it in the write buffer. At the end of the
+// step, Machine.flush sends the digest together with the first leader check.
 func (m *Machine) handleChallenge(c *conn, nonce []byte) {
 	digest := wire.Digest(m.opts.Secret, nonce)
 	c.buf = wire.Append(c.buf[:0], &wire.Message{Op: wire.OpDigest, Text: digest[:]})
@@ -57,9 +57,9 @@ func (m *Machine) handleCheckReply(c *conn) {
 	m.postponeFailover(c)
 }
 
-// prove records that c delivered a reply to a request, the only real evidence that its node is serving clients (rule
-// proven). It resets the backoffs and the dial timeout, and makes this node the next one to dial unless there is a
-// leader hint.
+// prove records that c delivered a reply to a request. Such a reply is the only reliable evidence that the node is
+// serving clients (rule proven). prove therefore resets the backoffs and the dial timeout. If the connection later
+// closes, the client redials the same node unless it has a leader hint.
 func (m *Machine) prove(c *conn) {
 	if !c.proven {
 		m.count(probeProvenAnswered)
@@ -71,8 +71,8 @@ func (m *Machine) prove(c *conn) {
 	m.postponeHeartbeat(c)
 	m.postponeFailover(c)
 
-	// A reply that arrives after another became overdue suggests that the node is slow rather than dead, so allow it
-	// more time.
+	// An earlier reply was overdue, but this one shows that the node is slow rather than dead. Give the node more time
+	// to send any overdue replies.
 	if c.hadOverdue {
 		c.worksUntil = after(m.now, Time(m.opts.ReplyStall))
 	}
@@ -102,16 +102,16 @@ func (m *Machine) missingAt() Time { return after(m.now, Time(m.opts.ReplyStall)
 // missingAtLatest returns when to give up on a reply that just became overdue, even if other replies keep arriving.
 func (m *Machine) missingAtLatest() Time { return after(m.now, Time(m.opts.ReplyStallMax)) }
 
-// awaitedUntil returns the extended deadline for an overdue reply, based on when the current connection last delivered
-// another reply. The result is at most limit and may be in the past.
+// awaitedUntil returns when to stop waiting for an overdue reply. Whenever the node answers another request, the
+// deadline moves to ReplyStall after that answer, but never beyond limit. The result may be in the past.
 //
-// A node that still answers other requests is merely slow. Closing the connection would make all in-flight acquires
+// Waiting for a slow node is better than closing the connection. Closing would make all in-flight acquires
 // Indeterminate, and any locks granted to them would stay held until their leases expired.
 func (m *Machine) awaitedUntil(limit Time) Time { return min(m.current().worksUntil, limit) }
 
-// worksDespiteCheck reports whether c may carry releases while its leader check is outstanding. This requires that c
-// recently delivered a reply after another became overdue, and that no notice has named a different leader since the
-// last successful check.
+// worksDespiteCheck reports whether releases may be sent on c even though a leader check is still unanswered. This is
+// allowed if the node appears to be merely slow: a reply was overdue, but the node recently answered a request. It is
+// not allowed if the node has announced a different leader since the last successful check.
 //
 // Without this exception, releases could expire in the queue before a slow node answered the check. Acquires still
 // wait, because they would only add to the node's load.
@@ -119,8 +119,8 @@ func (m *Machine) worksDespiteCheck(c *conn) bool {
 	return c.phase == checking && c.worksUntil > m.now && !c.superseded
 }
 
-// awaitsAcquire reports whether any acquire is in flight. Only acquires need heartbeats: an unanswered release becomes
-// overdue and triggers a leader check before a heartbeat would.
+// awaitsAcquire reports whether any acquire is in flight, in which case the connection needs heartbeats. Releases do
+// not need them, because an unanswered release becomes overdue and triggers a leader check before a heartbeat is due.
 func (m *Machine) awaitsAcquire() bool {
 	return m.pending.all.len(acquires) > m.pending.queue.len(acquires)
 }

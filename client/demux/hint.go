@@ -41,8 +41,8 @@ func (m *Machine) handleMoved(c *conn, addr []byte) {
 		m.hint = i + 1
 	}
 
-	// Attach the address to the EffectClose, which is the first effect closeCurrent emits, so that the I/O loop can
-	// tell callers which node the client is trying to reach.
+	// Attach the redirect address to the EffectClose so that the I/O loop can mention it in error messages. The
+	// EffectClose is always the first effect that closeCurrent emits.
 	at := len(m.effects)
 	m.closeCurrent(ReasonMoved)
 	m.effects[at].Data = addr

@@ -12,7 +12,7 @@ import "math/bits"
 // It is a hash table with linear probing: each pair is stored in the first free cell at or after its key's home
 // position, so a search can stop at the first free cell.
 //
-// With a built-in map, BenchmarkAcquireRelease takes 15 to 25% longer and BenchmarkCopyFrom four times as long.
+// A built-in map is slower: BenchmarkAcquireRelease takes 15 to 25% longer, and BenchmarkCopyFrom four times as long.
 type index struct {
 	cells []cell // the length is a power of two, at least 2*n
 	n     int    // cells in use
@@ -100,9 +100,9 @@ func (x *index) remove(key uint64, slot int32) {
 		i = x.next(key, i)
 	}
 
-	// Leaving a gap at i could end later searches too early, so shift subsequent cells back. Cell j moves into the gap
-	// if its probe sequence passes through i, that is, if j is at least as far from its home as from i. The gap then
-	// moves to j. The mask handles wraparound.
+	// Searches stop at the first free cell, so simply clearing cell i could make later entries unreachable. Instead,
+	// fill the gap with the next entry whose probe sequence passes through it, and repeat for the gap that entry leaves
+	// behind. The mask makes positions and distances wrap around.
 	mask := len(x.cells) - 1
 	for j := (i + 1) & mask; x.cells[j].key != 0; j = (j + 1) & mask {
 		if home := x.home(x.cells[j].key); (j-home)&mask >= (j-i)&mask {

@@ -9,8 +9,8 @@ import (
 	"ticketing/client/wire"
 )
 
-// Options configures a core. Addrs is required; any other zero field takes its default. Tables
-// grow on demand up to their limits (rules own-capacity, lane, held-grant). Durations range from 1ns to 1h.
+// Options configures a core. Addrs is required; for every other field, zero selects the default. The core's tables grow
+// on demand up to the limits set here (rules own-capacity, lane, held-grant). Durations must be between 1ns and 1h.
 //
 // For fields shared with client.Options, see that type for defaults and tuning advice.
 type Options struct {
@@ -25,40 +25,40 @@ type Options struct {
 	OwnerBase uint64
 	// Jitter seeds the backoff jitter. Zero disables jitter.
 	Jitter uint64
-	// First is the initial value of the owner, generation and request counters, at most MaxFirst. Simulations set it to
-	// mimic a client that has been running for a very long time.
+	// First is the initial value of the counters that number owners, connections and requests. It must not exceed
+	// MaxFirst. Simulations set it to mimic a client that has been running for a very long time.
 	First uint64
 
 	// MaxAcquires limits pending acquires, including unanswered ones whose calls have returned: 1 to 2^20.
 	MaxAcquires int
 	// MaxReleases limits pending release calls that do not count toward MaxHeld: 1 to 2^20.
 	MaxReleases int
-	// MaxLane limits pending orphan releases: 1 to 2^21. Every in-flight acquire can produce an orphan, so the default
-	// is MaxAcquires plus 4096 for orphans left by earlier acquires.
+	// MaxLane limits the number of orphaned grants waiting to be released. It must be between 1 and 2^21. The default
+	// of MaxAcquires + 4096 allows one orphan for every in-flight acquire, plus a backlog from earlier acquires.
 	MaxLane int
-	// MaxHeld limits the number of tracked grants, whether held or being released: 1 to 2^20. It should cover all the
-	// grants a busy client receives over several lease periods.
+	// MaxHeld limits the number of grants that the core tracks, including those being released. It must be between 1
+	// and 2^20, and should be large enough for all the grants a busy client receives over several lease periods.
 	MaxHeld int
-	// MaxClosing limits the number of connections that are dialing, open or closing: 1 to 64. All but the current
-	// connection are closing. The default of 4 allows for slow closes.
+	// MaxClosing limits the total number of connections: the current one plus any that are still closing. It must be
+	// between 1 and 64. The default of 4 lets the client reconnect even if earlier connections are slow to close.
 	MaxClosing int
 	// MaxWrite limits the bytes in one write: 256 to 2^24, default 65536. The minimum fits any frame.
 	MaxWrite int
 
 	// Grace is the time allowed for a reply on top of the wait (rule deadline).
 	Grace time.Duration
-	// ReplyStall is how long to wait for an overdue reply if no other replies arrive (rule overdue). The defaults leave
-	// a release enough time for a third attempt after two unanswered ones.
+	// ReplyStall is how long to wait for an overdue reply if no other replies arrive (rule overdue). With the default
+	// options, a release can time out twice and still be sent a third time within ConnectTimeout.
 	ReplyStall time.Duration
 	// ReplyStallMax is how long to wait for an overdue reply while other replies keep arriving (rule overdue). It must
 	// be at least ReplyStall.
 	ReplyStallMax time.Duration
 	// Heartbeat controls when a silent connection is probed. If a reply is outstanding and the node has been silent for
-	// Heartbeat plus Grace, the client sends a leader check (rule heartbeat). Waits of up to Heartbeat therefore do not
-	// normally trigger a check. The default is 10s.
+	// Heartbeat plus Grace, the client sends a leader check (rule heartbeat). An acquire that waits no longer than
+	// Heartbeat is normally answered before then. The default is 10s.
 	Heartbeat time.Duration
-	// ConnectTimeout is how long a request waits for a connection, unless its own wait is longer, and how long a
-	// release is retried (rules deadline, release-again).
+	// ConnectTimeout is how long a request waits for a connection. An acquire uses Input.Wait instead if that is
+	// longer. ConnectTimeout also limits how long a release is retried (rules deadline, release-again).
 	ConnectTimeout time.Duration
 	// DialTimeout limits a single dial, including its handshake (rule deadline). Its default lets TCP retransmit a lost
 	// SYN once.
@@ -171,8 +171,8 @@ func setDuration(name string, d *time.Duration, fallback time.Duration) error {
 	return nil
 }
 
-// setUpperLimit is like setDuration for an option that caps another, as DialTimeoutMax caps DialTimeout. least is the
-// other option's value: *d must not be smaller, and the default is raised to match if necessary.
+// setUpperLimit is like setDuration, but also requires *d >= least and raises the default to that minimum if necessary.
+// It is used for options that cap another option. For example, DialTimeoutMax must be at least DialTimeout.
 func setUpperLimit(name string, d *time.Duration, least, fallback time.Duration) error {
 	if *d = cmp.Or(*d, max(least, fallback)); *d < least || *d > time.Hour {
 		return optionErrorf(name, "is %v, not in %v..1h", *d, least)

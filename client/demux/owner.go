@@ -11,15 +11,15 @@ func (m *Machine) AcquireOf(owner uint64) OpID {
 	return 0
 }
 
-// owner converts an ownerCounter value to the owner sent on the wire (rule owners). Owners may wrap around but counters
-// never do, so the tables store and compare counters.
+// owner converts an ownerCounter value to the owner ID sent on the wire (rule owners). The core stores and compares
+// counter values internally because, unlike owner IDs, they never wrap around.
 func (m *Machine) owner(counter uint64) uint64 { return m.opts.OwnerBase + counter }
 
 // counterOf is the inverse of owner.
 func (m *Machine) counterOf(owner uint64) uint64 { return owner - m.opts.OwnerBase }
 
-// issued reports whether this client generated owner for one of its acquires. An unmatched grant to any other owner may
-// belong to another client and must not be released as an orphan (rule held-grant).
+// issued reports whether this client generated the given owner ID for one of its acquires. A grant with any other owner
+// ID may belong to another client, so this client must not release it (rule held-grant).
 func (m *Machine) issued(owner uint64) bool {
 	counter := m.counterOf(owner)
 	return m.opts.First < counter && counter <= m.ownerCounter

@@ -1,6 +1,7 @@
 package demux
 
-// pending is the table of unsettled requests and kept waiters (see request.kept).
+// pending is the table of outstanding requests. It includes acquires that still await a reply even though their callers
+// have given up (see request.kept).
 //
 // A request is identified by its slot, an index into reqs; slot 0 means none. An acquire has a single caller and stores
 // that caller's OpID directly. A release can be shared by several callers (rule one-release), so it has a linked list
@@ -48,8 +49,9 @@ type request struct {
 	gen    Generation // the connection that carries the request; zero while queued
 	sendBy Time       // when the request stops waiting for a connection
 
-	// replyBy is when the reply becomes overdue or, once overdue is set, when it is declared missing. Replies to other
-	// requests can extend the second deadline up to replyLimit. Both fields are unused while the request is queued.
+	// replyBy is the deadline for the reply. When it first passes, the overdue flag is set and the deadline is
+	// extended. When it passes again, the connection is closed. Replies to other requests can postpone the close until
+	// replyLimit. Neither field is used while the request is queued.
 	replyBy    Time
 	replyLimit Time
 
@@ -66,9 +68,9 @@ type request struct {
 	overdue   bool  // the current attempt's reply is overdue (rule overdue)
 	promised  bool  // the caller will release the grant (acquires only); see Input.Promised
 
-	// endCause is set if the request was abandoned mid-write, either by shutdown or because an acquire was cancelled or
-	// reached its deadline. Such a request is never requeued. If it ends as NotSent, endCause is reported as the cause
-	// (rule sent-per-frame).
+	// endCause records why the request was abandoned while being written: the client shut down, or the caller of an
+	// acquire cancelled or timed out. An abandoned request is never requeued. If it turns out not to have been sent,
+	// the caller receives NotSent with this cause (rule sent-per-frame).
 	endCause Cause
 }
 
@@ -81,8 +83,8 @@ type call struct {
 	req  int32 `state:"derived: request.firstCall"` // slot of the release
 	next int32 // slot of the next call sharing this release, or 0
 
-	// held is set if the grant being released was in the held table. The call then counts toward MaxHeld in place of
-	// the grant, so it is never rejected for lack of capacity (rule own-capacity).
+	// held is set if the grant being released was tracked in Machine.held. Such a call takes over the grant's share of
+	// MaxHeld instead of counting toward MaxReleases, so it is never rejected for lack of capacity (rule own-capacity).
 	held bool
 	// cancelled is set if the call was cancelled during a write. It is settled when the write finishes.
 	cancelled bool
@@ -187,8 +189,8 @@ func (p *pending) releasing(token uint64) bool {
 	return false
 }
 
-// take moves a request from its queue to the writing stage. Its frame begins at offset start of a write on connection
-// gen, and its reply is overdue at replyBy.
+// take removes a request from its queue and marks it as being written on connection gen. The start argument is the
+// frame's offset within the write, and replyBy is the deadline for the reply.
 func (p *pending) take(slot int32, gen Generation, start int, replyBy Time) {
 	r := p.reqs.at(slot)
 	p.queue.remove(r.side, slot)
@@ -199,8 +201,8 @@ func (p *pending) take(slot int32, gen Generation, start int, replyBy Time) {
 	p.arm(slot, replyBy)
 }
 
-// putBack returns a request to the queued stage and restores its original deadline for finding a connection. It does
-// not link the request into its queue, so call rebuildQueues after the last putBack.
+// putBack marks a request as queued again and resets its timer to the original send deadline. It does not insert the
+// request into the queue; call rebuildQueues once all requests have been put back.
 func (p *pending) putBack(slot int32) {
 	r := p.reqs.at(slot)
 	r.stage = queued

@@ -22,8 +22,8 @@ func (in Input) Format(f fmt.State, _ rune) {
 	fmt.Fprintf(f, "%+v with %d bytes", plain(in), n)
 }
 
-// Format implements [fmt.Formatter]. Every verb prints the length of Data instead of its bytes, which may contain the
-// digest (rule redact).
+// Format implements [fmt.Formatter]. Data may contain the authentication digest, so only its length is printed,
+// regardless of the verb (rule redact).
 func (e Effect) Format(f fmt.State, _ rune) {
 	type plain Effect // without methods, so that Format does not call itself
 	n := len(e.Data)

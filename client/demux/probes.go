@@ -7,15 +7,16 @@ import (
 	"ticketing/model/probe"
 )
 
-// SetProbes makes m count its coverage probes in c. Nil, the default, turns counting off. Reset and CopyFrom keep the
-// setting.
+// SetProbes makes the Machine record coverage probe hits in c. If c is nil, which is the default, nothing is recorded.
+// Reset and CopyFrom do not change this setting.
 func (m *Machine) SetProbes(c *probe.Counts) { m.probes = c }
 
 // count records a hit on coverage probe p. It never affects the Machine's behavior.
 func (m *Machine) count(p probe.Probe) { m.probes.Hit(p) }
 
-// Coverage probes. Each name has the form rule/branch and marks a branch that only some runs take. In these names,
-// "kept" refers to a sent acquire whose call has returned, and "remembered" to a request abandoned mid-write.
+// Coverage probes mark branches that only some runs take. Their names have the form "rule/branch". In a name, "kept"
+// means that an acquire still awaits a reply after its caller gave up, and "remembered" means that a request was
+// abandoned while being written.
 var (
 	probeMatchReply                   = probe.New("match/reply")
 	probeMatchOtherSide               = probe.New("match/other-side")
@@ -205,7 +206,7 @@ func (m *Machine) countEnded(c *conn, reason Reason) {
 		m.count(probeHandshakeRefused)
 	}
 
-	// Rule close-proves-nothing is exercised only if a caller holds a grant with an unexpired lease.
+	// The "close-proves-nothing" rule is exercised only if a caller holds a grant with an unexpired lease.
 	for slot := m.held.order.head(heldSide); slot != 0; slot = m.held.order.next(slot) {
 		if m.held.grants.at(slot).expiry > m.now {
 			m.count(probeCloseProvesNothingHeld)

@@ -2,9 +2,9 @@ package demux
 
 import "ticketing/client/wire"
 
-// received handles InputReceived. It splits data into frames, handles each, and saves an incomplete last frame for the
-// next call. An invalid frame closes the connection (rule fatal). Once any frame has closed it, the remaining bytes are
-// dropped (rule rest-dropped).
+// received handles InputReceived. It splits data into frames and handles each one, saving any incomplete frame for the
+// next call. An invalid frame closes the connection (rule fatal). If a frame closes the connection for any reason, the
+// rest of the data is discarded (rule rest-dropped).
 func (m *Machine) received(c *conn, data []byte) {
 	var reply wire.Message
 	for len(data) > 0 {
@@ -40,8 +40,8 @@ func (m *Machine) received(c *conn, data []byte) {
 	}
 }
 
-// parse is a [wire.Parser] for the next frame on c. The first frame is the challenge; the rest are replies. It returns
-// the frame's length, or 0 if the frame is incomplete.
+// parse decodes the next frame on c and returns its length, or 0 if the frame is incomplete; see [wire.Parser]. The
+// first frame on a connection is the challenge, and all later frames are replies.
 func (c *conn) parse(buf []byte, msg *wire.Message) (int, error) {
 	if c.phase == unchallenged {
 		return wire.ParseChallenge(buf, msg)
@@ -100,9 +100,11 @@ func (m *Machine) match(c *conn, s side, id uint64, reply *wire.Message) int32 {
 	return 0
 }
 
-// handleAcquireReply settles an acquire as Granted, TimedOut or Busy. TimedOut is an ordinary result (rule values), and
-// Busy is not retried (rule busy). A later cancellation has no effect (rule grant-wins). A grant reports the full lease
-// rather than the time remaining, because the client cannot know when the lease began (rule lease-start).
+// handleAcquireReply completes an acquire as Granted, TimedOut or Busy. TimedOut is not an error (rule values), and
+// Busy is not retried (rule busy). The outcome stands even if the caller cancels afterward (rule grant-wins).
+//
+// For a grant, the result contains the full lease duration rather than the time remaining, because the client cannot
+// know when the lease began (rule lease-start).
 func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 	slot := m.match(c, acquires, m.counterOf(reply.Owner), reply)
 	if slot == 0 {
@@ -147,9 +149,11 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 	m.settle(slot, res)
 }
 
-// handleReleaseReply matches a released (R) or not-found (N) reply against the leader check, callers' releases and
-// orphan releases, in that order. NotFound is an ordinary result (rule values). After a retry it is marked Resent,
-// because an earlier attempt may have released the grant (rule resent-n).
+// handleReleaseReply handles a "released" (R) or "not-found" (N) reply. It tries to match the reply to the leader
+// check, then to a caller's release, and finally to an orphan release.
+//
+// NotFound is not an error (rule values). If the release was sent more than once, a NotFound result is marked Resent,
+// because an earlier attempt may have succeeded (rule resent-n).
 func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 	if c.phase == checking && reply.IsLeaderCheck() {
 		m.handleCheckReply(c)
@@ -186,8 +190,9 @@ func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 	m.settle(slot, result{outcome: NotFound})
 }
 
-// unmatchedAcquire closes the connection after an acquire reply that matches no request (rules unmatched, wrong-key).
-// If the reply is a grant, it is queued for release unless the lock might be in use (rule held-grant).
+// unmatchedAcquire handles a reply that matches no pending acquire by closing the connection (rules unmatched,
+// wrong-key). If the reply grants a lock, the client also queues a release, unless the lock might be in use (rule
+// held-grant).
 func (m *Machine) unmatchedAcquire(reply *wire.Message) {
 	if reply.Op == wire.OpGranted {
 		m.count(probeUnmatchedGranted)

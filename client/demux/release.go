@@ -70,8 +70,9 @@ func (m *Machine) cancelCall(callSlot int32) {
 	r := m.pending.reqs.at(slot)
 	switch {
 	case r.stage == writing:
-		// Defer settling the call until the write returns and shows whether it is NotSent or Indeterminate. If no
-		// callers remain, close the connection so that even a stalled write returns.
+		// The outcome (NotSent or Indeterminate) is unknown until the write returns, so just mark the call as
+		// cancelled. If every caller has now cancelled, close the connection to unblock the write in case it is
+		// stalled.
 		m.count(cancelProbes[writing])
 		m.pending.calls.at(callSlot).cancelled = true
 		if m.pending.allCancelled(r) {

@@ -20,8 +20,9 @@ func (m *Machine) Sizes() Sizes {
 	}
 }
 
-// Leaks checks m's internal consistency. It counts entries that are missing from a related table, exceed a limit in
-// Options, or might never be freed. A nonzero result indicates a bug.
+// Leaks checks the Machine's tables and returns the number of problems found. It looks for tables that disagree with
+// each other, tables that exceed their limits, and requests that might never be freed. A nonzero result indicates a
+// bug.
 func (m *Machine) Leaks() int {
 	p := &m.pending
 	h := &m.held

@@ -5,10 +5,12 @@ import "ticketing/client/wire"
 // flush builds and emits the next write on the current connection, if there is something to send and no write is
 // outstanding.
 //
-// On a ready connection, a write contains orphan releases, callers' releases and acquires, in that order (rule order).
-// The requests are already registered, so even an immediate reply can be matched (rule register-first). Until the
-// connection is ready, only the digest and leader checks are written (rule handshake), except that releases may be sent
-// to a slow node (rule overdue).
+// Once the connection is ready, each write contains orphan releases first, then callers' releases, then acquires (rule
+// order). Requests are added to the pending table before they are written, so even an immediate reply can be matched
+// (rule register-first).
+//
+// While the connection is not ready, flush writes only the digest and leader checks (rule handshake). As an exception,
+// it sends releases to a node that is slow but still answering requests (rule overdue).
 func (m *Machine) flush() {
 	c := m.current()
 	if c == nil || c.state != open || c.writing {
@@ -160,8 +162,8 @@ func (m *Machine) frameSent(c *conn, slot int32) bool {
 	case c.state == open:
 		r.stage = sent
 
-		// If the acquire became overdue or shutdown began during the write, the caller was only waiting to learn
-		// whether the request was sent. It was, so report Indeterminate now.
+		// An acquire normally fails as soon as its reply is overdue or shutdown begins. If that happened during the
+		// write, the outcome was not yet known. Now that the request is known to be sent, report Indeterminate.
 		if r.side == acquires && (r.overdue || m.shuttingDown) {
 			m.keep(slot)
 		}

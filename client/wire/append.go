@@ -42,8 +42,8 @@ const ChallengeName = "sha256"
 // DigestSize is the length of a digest in bytes.
 const DigestSize = 43
 
-// Digest returns the answer to a challenge: the unpadded base64url of SHA-256(secret ‖ nonce). A weak secret can be
-// guessed from it, so it must not appear in logs (rule redact).
+// Digest returns the answer to a challenge: SHA-256(secret ‖ nonce), encoded as unpadded base64url. Digests must not be
+// logged, because a weak secret can be guessed from its digest (rule redact).
 func Digest(secret string, nonce []byte) (digest [DigestSize]byte) {
 	var buf [sha256.BlockSize]byte // hash in chunks, because converting a long secret to []byte would allocate
 	h := sha256.New()

@@ -9,8 +9,8 @@ import (
 )
 
 // An Error describes why a frame is invalid. Invalid frames are fatal to the connection (rule fatal). An Error contains
-// no frame data, so it is safe to log (rule redact). Its String method returns the reason a server sends when rejecting
-// such a request.
+// no frame data, so it is safe to log (rule redact). Its String method returns the error code that a server sends when
+// it rejects an invalid request.
 type Error uint8
 
 // Errors returned by the parsers.
@@ -34,9 +34,9 @@ const (
 // Error returns a message such as "wire: invalid frame: bad_key".
 func (e Error) Error() string { return "wire: invalid frame: " + e.String() }
 
-// A Parser decodes the frame at the start of buf into m and returns its length. If the frame is incomplete, it returns
-// 0 and nil; that happens only while buf is shorter than MaxFrame. If the frame is invalid, it returns 0 and an
-// [Error]. In both cases it sets m to the zero Message.
+// A Parser decodes the frame at the start of buf into m and returns the frame's length. It returns (0, nil) if the
+// frame is incomplete, or 0 and an [Error] if the frame is invalid. In both cases, m is set to the zero Message. A
+// buffer of MaxFrame bytes or more is never reported as incomplete.
 type Parser func(buf []byte, m *Message) (n int, err error)
 
 // ParseChallenge is the [Parser] for the first frame from a server.
@@ -68,9 +68,9 @@ func ParseDigest(buf []byte, m *Message) (int, error) {
 // ParseRequest is the [Parser] for client frames after the digest.
 func ParseRequest(buf []byte, m *Message) (int, error) { return parse(buf, m, OpAcquire, OpRelease) }
 
-// ParseFromClient is a [Parser] for diagnostic code that does not know whether the handshake has finished. To avoid
-// ever printing a digest, it treats any line of DigestSize base64url characters as one, even if the line is also a
-// valid request (rule redact).
+// ParseFromClient is a [Parser] for diagnostic code that does not know whether to expect a digest or a request. Any
+// line of DigestSize base64url characters is parsed as a digest, even if it is also a valid request. This ensures that
+// a digest is never mistaken for a request and printed (rule redact).
 func ParseFromClient(buf []byte, m *Message) (int, error) {
 	if n, _ := ParseDigest(buf, m); len(m.Text) == DigestSize {
 		var sum [sha256.Size]byte

@@ -18,8 +18,8 @@ func (m Message) String() string {
 	return m.Describe(func(field string, n uint64) string { return fmt.Sprintf(", %s %d", field, n) }, true)
 }
 
-// Describe is like String but allows more compact output. It calls id to format the "token" and "owner" fields, and
-// includes the wait and lease only if times is set.
+// Describe is like String but allows more compact output. The id function formats the "token" and "owner" fields. The
+// times argument controls whether the wait and lease are included.
 func (m Message) Describe(id func(field string, n uint64) string, times bool) string {
 	l := layouts[m.Op]
 	switch reason := string(m.Text); {

@@ -6,10 +6,11 @@
 // later frame is an op byte, a fixed header of big-endian integers, a tail, and a line feed. The header may itself
 // contain line feeds, so only a parser can tell where a frame ends.
 //
-//  1. [Append] does not validate a message; the Check functions validate its fields. A valid message parses back to
-//     itself.
-//  2. Pass a [Parser] all the bytes received so far. An incomplete frame is not an error.
-//  3. Parsing is strict: a frame that no valid message encodes to is an [Error].
+// To encode a message, use [Append]. It does no validation, so check the fields first with [CheckKey] and [CheckAddr].
+// Encoding and then parsing a valid message yields the same message.
+//
+// To decode a frame, pass a [Parser] all the bytes received so far. An incomplete frame is not an error. Parsing is
+// strict: any frame that is not the encoding of a valid message results in an [Error].
 //
 // Parsing never allocates, and appending allocates only to grow the buffer.
 //
@@ -81,7 +82,8 @@ const (
 	CodeAuthFailed = "auth_failed" // the digest was rejected
 )
 
-// The leader check is a release of this key and token, which frees nothing. Only a leader answers it with OpNotFound
+// To check whether a node is the leader, a client sends a release for this key and token. The token is never granted,
+// so the release has no effect. The leader replies with OpNotFound, whereas other nodes send a redirect or an error
 // (rule handshake, assumption a-check).
 const (
 	LeaderCheckKey          = "ticketing/leader-check"
@@ -106,8 +108,8 @@ func (m *Message) IsLeaderCheck() bool {
 	return m.Token == LeaderCheckToken && m.Op != OpGranted && string(m.Key) == LeaderCheckKey
 }
 
-// layout describes the format of a post-handshake frame. Header fields appear in the order times (wait and lease),
-// token, owner.
+// layout describes the format of a frame sent after the handshake: its op byte and which header fields are present. The
+// fields are always encoded in the same order: wait, lease, token, owner. The times flag covers both wait and lease.
 type layout struct {
 	letter              byte
 	times, token, owner bool

@@ -31,8 +31,8 @@ type program struct {
 	calls sync.Map // memoized calls, by key; see [program.once]
 }
 
-// build compiles the mutants into a single worker binary in dir, giving all[i] the ID i+1. If a mutant does not
-// compile, build sets its err field and omits it.
+// build compiles the mutants into a single worker binary in dir. It assigns IDs to the mutants in order, starting at 1.
+// A mutant that does not compile is left out and has its err field set.
 func (m module) build(ctx context.Context, dir string, all []*mutant) (*program, error) {
 	for i, x := range all {
 		for _, c := range x.changes {
@@ -107,7 +107,7 @@ func (p *program) buildWorker(ctx context.Context) error {
 }
 
 // guest returns the path of the client's WebAssembly binary, with all mutants compiled in. The first call builds the
-// binary and loads it once to warm the machine code cache for the workers.
+// binary. It also loads the binary once, so that the workers will find its native code already cached.
 func (p *program) guest(ctx context.Context, client string) (file string, err error) {
 	file = p.guestFile(client)
 	return file, p.once(file, func() error {
@@ -132,8 +132,9 @@ type buildError struct {
 // Error returns the exit status and the compiler's messages.
 func (e buildError) Error() string { return fmt.Sprintf("go: %v: %s", e.err, e.output) }
 
-// goBuild runs a go subcommand with the overlay. All builds use the same flags so that they share compiled packages.
-// The compiler flag -e reports all errors instead of the first ten. Omitting debug information saves time.
+// goBuild runs a go subcommand with the mutated files overlaid on the source tree. It always passes the same flags, so
+// that builds can reuse each other's cached packages. The flags make the compiler report every error (-e) and omit
+// debug information to save time.
 func (p *program) goBuild(ctx context.Context, subcommand string, args ...string) error {
 	c := p.command(ctx, noMutant, "go", subcommand, "-buildvcs=false", "-gcflags="+p.path+"/...=-e -dwarf=false",
 		"-ldflags=-s -w", "-overlay", p.overlay())

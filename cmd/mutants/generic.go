@@ -27,13 +27,13 @@ var opposites = map[string]string{"true": "false", "false": "true", "min": "max"
 // A target is a package for which generic mutants are generated.
 type target struct {
 	dir      string
-	prefix   string   // prepended to function names; "*" does not match a slash, so it selects only the core
+	prefix   string   // prepended to function names; its slash keeps the pattern "*" from matching them
 	excluded []string // names of files and functions that are not mutated
 	client   string   // the client that runs this package
 }
 
-// targets lists the packages to mutate. The excluded code does not affect the protocol: it formats text, counts
-// coverage probes, validates arguments, or copies and encodes state for the model checker.
+// targets lists the packages to mutate. We exclude code that does not affect protocol behavior: text formatting,
+// coverage counters, argument validation, and helpers that copy and encode state for the model checker.
 var targets = []target{
 	{dir: "client/demux", client: spec.Core, excluded: []string{
 		"core.go", "probes.go", "enum_string.go", "kind_string.go", "print.go", "sizes.go", "state.go",
@@ -197,8 +197,8 @@ func (m *mutator) statement(s ast.Stmt) {
 	}
 }
 
-// instrumentation is a set of function names. These functions only hit coverage probes or panic, so neither they nor
-// calls to them are mutated.
+// instrumentation holds the names of functions whose only purpose is to record coverage or to panic. We do not mutate
+// these functions or calls to them.
 type instrumentation map[string]bool
 
 // instrumentationOf finds a package's instrumentation functions. It inspects function bodies instead of relying on a

@@ -1,18 +1,20 @@
-// Command mutants runs mutation tests on this module. It injects one bug at a time and checks that a sweep or go test
-// catches it, which shows how far a passing sweep can be trusted. It requires the go command and must be run from
-// inside the module.
+// Command mutants runs mutation tests on this module to measure how well our tests find bugs. It injects one bug at a
+// time and checks that a simulation sweep or go test catches it. It requires the go command and must be run from inside
+// the module.
 //
 //	mutants                  run the built-in mutants
 //	mutants --dir DIR        run your own: create each DIR/*.patch with git diff in the module root
 //	mutants --generic        generate small changes to the client's syntax tree, such as swapping an operator
 //
 // Each mutant is first tested with a sweep. If it survives, the command runs the tests of the mutated packages. Mutants
-// that change only policy skip the sweep. A mutant that survives everything must be listed in survivors.txt with a
-// reason. WebAssembly guests are about 100 times slower than the core, so their mutants run only 1% of --seeds.
+// labeled "policy" (see below) skip the sweep. A mutant that survives everything must be listed in survivors.txt with a
+// reason. Clients compiled to WebAssembly are about 100 times slower than the core, so their mutants are tested with
+// only 1% as many seeds.
 //
 // All mutants are compiled into one binary with go build -overlay, so the source tree is never modified. Each mutated
-// function starts with a switch that dispatches to the selected mutant's variant (mutant schemata: Untch, Offutt and
-// Harrold, 1993). A mutant that changes code outside function bodies needs a separate build, which takes a few seconds.
+// function starts with a switch that selects the version to run. This technique is known as mutant schemata (Untch,
+// Offutt and Harrold, 1993). A mutant that changes code outside function bodies needs a separate build, which takes a
+// few seconds.
 //
 // # Built-in mutants
 //

@@ -63,8 +63,8 @@ func (o origin) errorf(format string, args ...any) error {
 	return fmt.Errorf("%s:%d: %s: %w", o.file, o.line, o.name, fmt.Errorf(format, args...))
 }
 
-// load returns the generic, patch or built-in mutants, depending on o, filtered by o.Only. Mutants that no longer apply
-// have their err field set.
+// load returns the mutants that match --only. It generates them if --generic is set, reads them from patch files if
+// --dir is set, and otherwise uses the built-in ones. A mutant whose edits no longer apply has its err field set.
 func (m module) load(o *options) (all []*mutant, err error) {
 	switch {
 	case o.Generic:
@@ -137,8 +137,8 @@ func (m module) loadPatches(dir string) (all []*mutant, err error) {
 	return all, nil
 }
 
-// parseMutant parses a mutant's header and passes the remaining text to apply, which must return the contents of the
-// changed files, keyed by path.
+// parseMutant builds a mutant from its text definition. It parses the header and passes the rest of the text to the
+// apply function, which must return the contents of the changed files, keyed by path.
 func (m module) parseMutant(from origin, text string, apply func(origin, string) (map[string]string, error)) *mutant {
 	x := &mutant{name: from.name, origin: from, label: labelOther, client: spec.Core}
 	body, err := x.parseHeader(text)

@@ -14,8 +14,8 @@ import (
 // guestEnv is the environment variable that passes the WebAssembly binary's path to guestLoader.
 const guestEnv = "TICKETING_MUTANT_GUEST"
 
-// guestLoader is a source file added to ticketsim so that it loads the mutated guest instead of compiling a clean one.
-// It is a format string that takes the module path.
+// guestLoader is the template for an extra source file that we compile into ticketsim. The file makes ticketsim load
+// the mutated WebAssembly client instead of building an unmutated one. The only format argument is the module path.
 const guestLoader = `package main
 
 import (
@@ -34,8 +34,9 @@ func init() {
 }
 `
 
-// reproduce verifies that the command a sweep prints for k reproduces the same failure in a new process. It replaces
-// the command's "go run PACKAGE" prefix with a mutated binary and adds --record to capture the result.
+// reproduce tests the reproduction command that a sweep prints when it finds a failure. It runs the command in a new
+// process and verifies that the same failure occurs. The command is changed in two ways: a mutated binary replaces "go
+// run PACKAGE", and --record is added to capture the result.
 func (p *program) reproduce(ctx context.Context, id int, k job.Kill) error {
 	binary := p.file("ticketsim")
 	err := p.once(binary, func() error { return p.goBuild(ctx, "build", "-o", binary, "./cmd/ticketsim") })

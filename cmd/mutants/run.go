@@ -24,8 +24,10 @@ import (
 	"ticketing/sim/spec"
 )
 
-// selects reports whether to run m, which already matches --only. Mutants rejected here are still compiled, so that
-// different selections can share the Go build cache.
+// selects reports whether m should be run. The caller must already have applied the --only filter.
+//
+// Unselected mutants are still compiled into the binary. That way, changing the selection does not change the source
+// code, and the Go build cache stays valid.
 func (o *options) selects(m *mutant) bool {
 	switch {
 	case o.Client != "" && o.Client != m.client:
@@ -108,9 +110,10 @@ func (m module) withProgram(ctx context.Context, o *options, use func(p *program
 	return ctx.Err()
 }
 
-// run tries to kill each selected mutant and calls report with the result and the total number of selected mutants.
-// Calls to report are serialized but unordered. run returns an error if the build fails or ctx is done; surviving and
-// stale mutants are reported as results instead.
+// run tests each selected mutant and passes the result to the report callback, along with the total number of selected
+// mutants. Results are reported one at a time, in no particular order.
+//
+// run returns an error if the build fails or ctx is done. A mutant that survives or no longer applies is not an error.
 func (m module) run(ctx context.Context, o *options, report func(r result, total int)) error {
 	return m.withProgram(ctx, o, func(p *program, selected map[int]*mutant) {
 		var reporting sync.Mutex
@@ -133,8 +136,8 @@ func (m module) run(ctx context.Context, o *options, report func(r result, total
 	})
 }
 
-// try tests one mutant, records the details in r, and returns the outcome. A failure counts as a kill only if the
-// unmutated code passes.
+// try tests one mutant, records the details in r, and returns the outcome. The mutant counts as killed only if the
+// failing test passes on the unmutated code.
 func (p *program) try(ctx context.Context, id int, r *result, o *options) (outcome, error) {
 	mutated, err := p.programOf(ctx, r.mutant)
 	if err != nil {
@@ -184,8 +187,8 @@ func (p *program) tryTests(ctx context.Context, mutated *program, id int, r *res
 	return survived, nil
 }
 
-// trySweeps sweeps each seed range in turn and records the cost in r. The mutant counts as killed only if every range
-// finds a failure.
+// trySweeps tests a mutant on several ranges of seeds, and records in r how many seeds and how much CPU time that took.
+// The mutant counts as killed only if every range contains a failing seed.
 func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *result, o *options) (outcome, error) {
 	j := job.Job{Spec: sim.Spec{Scenario: r.scenario}, Count: o.Seeds}
 	if err := j.Set("client", r.client); err != nil {
@@ -229,8 +232,8 @@ func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *re
 	return killedBySweep, nil
 }
 
-// tryScope runs the model checker on the mutant's scope. If the mutant's label names an invariant, all other invariants
-// are disabled.
+// tryScope tests a mutant with the model checker, using the scope named in the mutant's header. If the mutant is
+// labeled as breaking a particular invariant, all other invariants are disabled.
 func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *result) (outcome, error) {
 	if r.client != spec.Core {
 		return notRun, errors.New("only the core can be model-checked")

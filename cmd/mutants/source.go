@@ -164,8 +164,11 @@ func (s *source) skeleton() string {
 	return b.String() + s.text[last:]
 }
 
-// setFiles stores the mutated file contents in x, as individual function bodies where possible. The original files must
-// already be in m.files. If x.tests is unset, it defaults to the changed packages.
+// setFiles records a mutant's changes, given the new contents of the files it modifies. If only function bodies
+// changed, it stores just those bodies; otherwise it stores the whole files. If the mutant does not list any packages
+// to test, setFiles selects the modified packages.
+//
+// The original files must already be loaded into m.files.
 func (m module) setFiles(x *mutant, files map[string]string) {
 	var packages []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -185,8 +188,9 @@ func (m module) setFiles(x *mutant, files map[string]string) {
 	}
 }
 
-// compare returns the function bodies that differ between s and changed. It reports false if code outside function
-// bodies differs or if a changed function cannot forward calls to a variant.
+// compare compares s with a mutated version of the same file and returns the function bodies that differ. It returns
+// false if the mutation cannot be applied by swapping function bodies. This happens if other code changed too, or if a
+// changed function has an unnamed parameter or receiver (see canForward).
 func (s *source) compare(changed string) (all []change, ok bool) {
 	other, err := parse(s.path, changed)
 	if err != nil || s.skeleton() != other.skeleton() {
@@ -218,8 +222,9 @@ import (
 var selectedMutant, _ = strconv.Atoi(os.Getenv("` + job.SelectorEnv + `"))
 `
 
-// render returns the file's text with an extra function for each variant and a dispatch switch in each mutated
-// function. It adds line directives so that compile errors in mutant N are reported under the file name "mutantN".
+// render returns the file's text with the mutants added. Each mutated body becomes a separate function, which the
+// original function calls when that mutant is enabled. Line directives make the compiler report errors in mutant N
+// under the file name "mutantN".
 func (s *source) render() string {
 	var b, variants strings.Builder
 	last := 0

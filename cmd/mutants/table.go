@@ -62,8 +62,8 @@ func (t *table) ofInvariant(id string) tally {
 	return t.tally(func(r result) bool { return r.invariant == id })
 }
 
-// verdict returns an error if the run should fail. The error wraps errFellShort unless the only problem is that some
-// mutants could not be run.
+// verdict returns an error if mutation testing failed. If the results do not meet the requirements (see shortfalls),
+// the error wraps errFellShort. If the only problem is that some mutants could not be run, it is a plain error.
 func (t *table) verdict() error {
 	if problems := t.shortfalls(); problems != nil {
 		return fmt.Errorf("%w: %s", errFellShort, strings.Join(problems, "; "))
@@ -74,13 +74,14 @@ func (t *table) verdict() error {
 	return nil
 }
 
-// shortfalls returns a message for each of these requirements that the results do not meet:
+// shortfalls checks the results against the following requirements and returns a message for each failure:
 //
-//   - A model checker kill must report the invariant named in the mutant's label.
-//   - Legal variants must pass.
-//   - Without --checks, every mutant must be killed, except for known survivors.
-//   - With --checks, at least --min percent must be killed, and each selected contract invariant must catch at least
-//     one of the mutants labeled with it. Basic rules are exempt if the policy is also checked.
+//   - When the model checker kills a mutant, it must report the invariant named in the mutant's label.
+//   - Mutants labeled "legal" must pass.
+//   - Without --checks, all other mutants must be killed, except for known survivors.
+//   - With --checks, at least --min percent of the mutants must be killed.
+//   - With --checks, each selected contract invariant must catch at least one of the mutants written to break it. This
+//     does not apply to basic rules when policy checks are also enabled.
 func (t *table) shortfalls() (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	for _, r := range t.rows {
@@ -105,8 +106,8 @@ func (t *table) shortfalls() (problems []string) {
 		if t.options.checks.Invariants()&rule.SetOf(r.ID) == 0 {
 			continue
 		}
-		// The policy includes stricter versions of many basic rules. These catch a mutant first and report it under a
-		// policy ID, so the basic rule may never fire.
+		// Many basic rules have a stricter counterpart among the policy checks. The stricter check catches the mutant
+		// first, so we cannot expect the basic rule to report it.
 		if r.Kind == rule.Basic && t.options.checks.Has(spec.CheckPolicy) {
 			continue
 		}
@@ -117,8 +118,9 @@ func (t *table) shortfalls() (problems []string) {
 	return problems
 }
 
-// print writes the totals and one row per mutant. Mutants that need attention come first, followed by the hardest to
-// kill. Each row shows the median and maximum cost of a kill across seed ranges, in seeds and CPU time.
+// print writes the totals and one row per mutant. Unexpected results come first, followed by the mutants that were
+// hardest to kill. Each row shows how many seeds and how much CPU time it took to kill the mutant, as the median and
+// maximum over all seed ranges.
 func (t *table) print(w io.Writer, all bool) {
 	if t.options.Explore {
 		t.printExplored(w)

@@ -16,8 +16,8 @@ import (
 	"ticketing/sim/tool/report"
 )
 
-// checksOf lists the checks that a search performs: the selected checks that can fail in a scope, followed by the
-// checks that are always on.
+// checksOf returns the names of the checks that the model checker performs: first the ones the user selected, then the
+// ones that are always enabled. It omits checks that can never fail because the model checker's runs are too short.
 func checksOf(selected spec.Checks) (names []string) {
 	for name, checks := range selected.Named {
 		if checks&^spec.Checks(explore.CannotFail) != 0 {

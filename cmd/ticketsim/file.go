@@ -70,9 +70,9 @@ type output struct {
 	isNew bool   // the file must not exist yet
 }
 
-// checkOutputs returns an error if an output's directory is missing, or if writing it would overwrite an input or
-// another output. Commands call it before doing any work. The input "-" means stdin; inputs that are not existing files
-// are ignored.
+// checkOutputs validates a command's output paths before the command does any work. It returns an error if an output
+// file's directory is missing, or if the file would overwrite an input or another output. The input "-" means stdin.
+// Other inputs are ignored unless they name existing files.
 func (t *tool) checkOutputs(inputs []string, outputs ...output) error {
 	for i, o := range outputs {
 		if o.name == "" {

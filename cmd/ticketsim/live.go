@@ -196,8 +196,8 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 	return o, nil
 }
 
-// check checks the recorded history and prints a verdict. The verdict also reflects any service outage and runErr, the
-// error returned by record. The returned error lists every reason the run did not pass.
+// check checks the recorded history and prints a verdict. Even with a linearizable history, the run does not pass if
+// the service stopped responding or runErr is non-nil. The returned error lists all the problems found.
 func (c *liveCmd) check(t *tool, r *live.Result, runErr error) error {
 	h := r.History
 	p := t.begin(work{activity: "checking the history"})
@@ -231,8 +231,8 @@ func (c *liveCmd) check(t *tool, r *live.Result, runErr error) error {
 	return errors.Join(err, runErr)
 }
 
-// describeOutage describes an outage. It gives the time of the last reply both as an offset into the run, to match the
-// history, and as wall-clock time, to match the service's logs.
+// describeOutage returns a message that says when the service last replied. The message includes both the elapsed time,
+// which the history uses, and the wall-clock time, which helps when searching the service's logs.
 func describeOutage(o *live.Outage) string {
 	if o.LastReply.IsZero() {
 		return fmt.Sprintf("the service stopped answering before its first reply; the last error: %v", o.Err)

@@ -280,8 +280,8 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 
 // runSeed runs a seed and records its random draws. It skips recording a long run unless a flag requires it.
 func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runReport) (*replay.File, sim.Result, error) {
-	// Apply --repeat to the very first run, as a sweep does when it examines a finding. A buggy core can leak state
-	// between runs in the same process, so an earlier run could change the result.
+	// Do the determinism check (--repeat) before any other run, as a sweep does when it examines a failure. A buggy
+	// client can leak state between runs in the same process, so running anything else first could change the result.
 	first, err := s.Run(seed, sim.Config{Spec: spec, FailFast: true, Repeat: c.Repeat, Start: func(h *trace.Header) {
 		r.timeline = &timeline.Timeline{Run: timeline.Run{Parameters: h.Parameters}}
 	}})
@@ -306,8 +306,8 @@ func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runRep
 	return file, second, err
 }
 
-// show replays file, which holds the reported run or its shrunk form, and collects the events requested by the flags. A
-// command may run many simulations, but only this one displays debug prints and stops at breakpoints.
+// show replays the run that will appear in the report and collects the events to display. Although a command may run
+// many simulations, only this replay shows debug output and stops at breakpoints.
 func (c *runCmd) show(t *tool, s *sweep.Session, file *replay.File, r *runReport) {
 	// Honor --repeat, because a print or breakpoint may be in code that only repetitions reach, such as CopyFrom.
 	config := sim.Config{Repeat: c.Repeat && s.HidesRuns()}

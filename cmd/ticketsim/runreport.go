@@ -48,9 +48,12 @@ func replayError(r *sweep.Replayed) error {
 	return err
 }
 
-// bisectError maps err to the exit status that "git bisect run" expects. It skips a build if the result is
-// inconclusive: either the run fails in a different way, or it passes but the file contains only a seed, which may
-// produce an unrelated run on this build.
+// bisectError maps err to the exit status that "git bisect run" expects. It tells git to skip the commit if the result
+// is inconclusive, which can happen in two ways:
+//
+//   - The run fails, but not with the recorded failure.
+//   - The run passes, but the replay file contains only a seed. This proves nothing, because the same seed can produce
+//     a completely different run on another commit.
 func bisectError(r *runReport, err error) error {
 	s, reason := statusOf(err)
 	switch {

@@ -75,8 +75,9 @@ func (f *specFlags) spec() (sim.Spec, error) {
 	return s, fmt.Errorf("--scenario: unknown scenario %q; see 'ticketsim list scenarios'", s.Scenario)
 }
 
-// namedChecks returns each item of --checks separately. A Spec keeps only their union, so it cannot distinguish
-// "contract,orphan" from "contract".
+// namedChecks parses each comma-separated item of --checks separately, so that callers can tell which checks the user
+// asked for by name. A Spec loses this information because it merges the items into one set. For example, "contract"
+// includes the "orphan" rule, so "contract,orphan" and "contract" produce the same Spec.
 func (f *specFlags) namedChecks() (named []spec.Checks) {
 	for name := range strings.SplitSeq(strings.Join(f.Checks, ","), ",") {
 		var checks spec.Checks
@@ -87,8 +88,7 @@ func (f *specFlags) namedChecks() (named []spec.Checks) {
 	return named
 }
 
-// checkApplicable returns an error if --checks or --faults names a check or fault that does not apply to the client
-// specified by s.
+// checkApplicable verifies that everything requested with --checks and --faults applies to the client under test.
 func (f *specFlags) checkApplicable(t *tool, s sim.Spec) error {
 	a, err := t.client(s, f.clientFlags)
 	if err != nil {
@@ -114,8 +114,9 @@ type clientFlags struct {
 const clientFlagHelp = "Client to test: the built-in client's state machine (core, the default), the entire " +
 	"built-in client (full), or your own Go package."
 
-// permit returns an error unless s specifies the client named on the command line, or a built-in client if none was
-// named. A Spec may come from an untrusted file, so it must never be enough to compile a package or run a command.
+// permit returns an error if the user has not authorized running the client that s specifies. The client must match the
+// --client or --driver flag. If neither flag is set, only built-in clients are allowed. This prevents an untrusted
+// replay file from making us compile or run arbitrary code.
 func (f clientFlags) permit(s sim.Spec) error {
 	named, _ := sim.Spec{Client: string(f.Client), Driver: f.Driver}.Canonical() // Kong rejects setting both.
 	absent := f == clientFlags{}
@@ -138,8 +139,8 @@ func (f clientFlags) permit(s sim.Spec) error {
 // A clientFlag is the value of --client. It is empty if the flag is absent.
 type clientFlag string
 
-// UnmarshalText accepts a built-in client name or a directory. It normalizes the path because saved results identify
-// the client by its path.
+// UnmarshalText accepts the name of a built-in client or the path of a directory. Saved results identify a client by
+// its path, so the path is normalized to make "./foo" and "./foo/" count as the same client.
 func (c *clientFlag) UnmarshalText(text []byte) error {
 	name := filepath.ToSlash(string(text))
 	switch {
@@ -160,7 +161,9 @@ func (c *clientFlag) UnmarshalText(text []byte) error {
 func isBuiltIn(client string) bool { return client == spec.Core || client == wasm.Full }
 
 // client returns the client specified by s, compiling it if necessary. It fails if the flags do not permit that client.
-// The returned core runs in worker processes even under a debugger; use [sweep.Debuggable] to run it in-process.
+//
+// The "core" client runs in worker processes, where a debugger cannot reach it. To make breakpoints work, pass the
+// result to [sweep.Debuggable].
 func (t *tool) client(s sim.Spec, named clientFlags) (*adapter.Adapter, error) {
 	if err := named.permit(s); err != nil {
 		return nil, err
@@ -199,10 +202,11 @@ func (t *tool) adapter(s sim.Spec) (*adapter.Adapter, error) {
 	return a, nil
 }
 
-// session is like client, but returns a session. The caller must close it.
+// session is like [tool.client], but returns a session for running the client. The caller must close the session.
 //
-// The session uses a worker process even under a debugger. Reporting on a seed takes several runs, and shrinking it
-// takes thousands, but breakpoints should trigger only in the run that the report displays (see Session.Showing).
+// The session runs simulations in a worker process even when a debugger is attached. Otherwise, breakpoints would
+// trigger in every run, and shrinking a failure takes thousands of runs. Only the run shown to the user should stop at
+// breakpoints; see [sweep.Session.Showing].
 func (t *tool) session(s sim.Spec, named clientFlags) (*sweep.Session, error) {
 	a, err := t.client(s, named)
 	if err != nil {

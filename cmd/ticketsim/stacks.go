@@ -20,8 +20,8 @@ var errNoStacks = errors.New("--stacks: goroutine stacks are available only for 
 //
 // The stacks are collected in a separate replay, so collecting them cannot affect the reported result.
 func stacksAt(s *sweep.Session, file *replay.File, res *sim.Result) (all []timeline.Stacks) {
-	// A crashed guest cannot dump its stacks, so fall back to the previous step. The crash report already shows the
-	// goroutine that failed.
+	// A client that crashed in the failing step cannot dump its stacks, so try again one step earlier. The stack of the
+	// crashing goroutine is already in the crash report.
 	for step := res.Step; step >= max(1, res.Step-1); step-- {
 		all = nil
 		collect := func(client int16, lines []string) {

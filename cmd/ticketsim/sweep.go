@@ -232,8 +232,8 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 	return r, early
 }
 
-// withoutFiles merges a sweep's findings with the stored findings after an error in the output directory. The replay
-// files may no longer exist, so findings refer to their seeds instead where possible.
+// withoutFiles merges new and stored findings when the output directory has become unusable. The replay files in that
+// directory may be gone, so it clears the file name of each stored finding that can be reproduced from a seed instead.
 func withoutFiles(found, stored []sweep.Finding) []sweep.Finding {
 	for _, f := range stored {
 		if f.Runs > 0 {

@@ -14,8 +14,8 @@ type Fault uint8
 
 // A Row describes a fault. The fault's effect is implemented at the point where it is injected.
 type Row struct {
-	// Name has the form "component.fault", such as "net.split". It also names the fault's coverage probe and the random
-	// draw that decides whether to inject it.
+	// Name identifies the fault and has the form "component.fault", as in "net.split". The same name is used for the
+	// fault's coverage probe and for the random draw that decides whether to inject the fault.
 	Name string
 	// Text describes the fault in a lowercase clause, such as "a write fails".
 	Text string
@@ -36,11 +36,12 @@ type Row struct {
 	// Default is the rate used unless the scenario draws or sets one. A value of n means 1 in n, and 0 means never.
 	Default uint16
 
-	// Family, if set, makes this fault a variant of another fault. A variant can be enabled or disabled but has no rate
-	// of its own. Whenever the family is drawn, one of its enabled variants is injected and recorded in the trace.
+	// Family, if set, is the more general fault of which this fault is a variant. For example, ByzantineDrop is a
+	// variant of Tamper. A variant can be enabled or disabled but has no rate of its own. When the simulator decides to
+	// inject the general fault, it picks one of the enabled variants, and the trace shows that variant.
 	Family Fault
-	// After is a prerequisite fault, without which this fault would rarely have a chance to occur. Requesting this
-	// fault also enables the prerequisite.
+	// After is another fault that creates opportunities for this one. For example, a crash can lose data (CrashLoss)
+	// only if something crashes (NodeCrash). A user who enables this fault implicitly enables the other as well.
 	After Fault
 	// Nodes is the minimum cluster size for the fault, or 0 if a single node is enough.
 	Nodes int
@@ -52,8 +53,8 @@ type Row struct {
 	Breaks string
 	// VisibleToCallers is true if callers can observe the violated assumption in roughly a third of runs or more.
 	VisibleToCallers bool
-	// PassesLeaderCheck is true if the fault creates a false leader: a permanently broken node that still passes the
-	// leader check.
+	// PassesLeaderCheck is true if the fault breaks a node permanently, but in such a way that the node still passes a
+	// client's leader check. Such a node is called a false leader.
 	PassesLeaderCheck bool
 	// Suspends is true if the fault stops the client for the duration given by the trace event's Pause field.
 	Suspends bool
@@ -75,8 +76,8 @@ const (
 	Acquire    Opportunity = "acquire"
 	Release    Opportunity = "release"
 
-	// Run marks a fault caused by the run's configuration, such as a small buffer. No draws are made for it during the
-	// run, so all positive rates are equivalent.
+	// Run marks a fault that results from the run's configuration, such as an overflow caused by a small buffer. These
+	// faults are not injected at random during the run, so all that matters is whether the rate is zero.
 	Run Opportunity = "run"
 )
 
@@ -87,8 +88,8 @@ type When uint8
 const (
 	// InBursts limits the fault to fault bursts, leaving healthy periods in which the client must recover.
 	InBursts When = iota
-	// WhileWorking also allows the fault between bursts, until the callers start their last acquire. It excludes the
-	// recovery phase, where replies must arrive on time.
+	// WhileWorking allows the fault both during and between fault bursts, until the callers start their last acquire.
+	// The fault is never injected in the final recovery phase, because replies must arrive on time in that phase.
 	WhileWorking
 	// Always allows the fault at any time. Use it only for faults that cannot prevent a correct client from recovering.
 	Always
@@ -99,8 +100,8 @@ type Swarm struct {
 	// OneIn lists the possible rates. A value of n means 1 in n opportunities, and 0 means never. Order matters because
 	// shrinking prefers the first entry and replay files store an index into the list.
 	OneIn []uint16
-	// Even makes all entries in OneIn equally likely. If Even is false, a run uses the first entry unless the fault is
-	// among those randomly enabled for that run.
+	// Even makes every run pick uniformly from the rates in OneIn. If Even is false, each run first decides at random
+	// whether to enable the fault, and uses OneIn[0] if it decides not to.
 	Even bool
 	// Runs, if nonzero, overrides how often the fault is enabled. A value of n enables it in 1 in n runs.
 	Runs uint16

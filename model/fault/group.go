@@ -51,8 +51,8 @@ func Groups(yield func(Group) bool) {
 // String returns the name of g, such as "drop".
 func (g Group) String() string { return groupNames[g] }
 
-// PrimaryFaults returns the faults in g that are neither secondary nor variants. When the user sets a rate for g, each
-// run picks one of these faults and applies the rate to it.
+// PrimaryFaults returns the faults in g, excluding those that set [Row.Secondary] or [Row.Family]. When the user sets a
+// rate for the group, each run applies that rate to one of the primary faults.
 func (g Group) PrimaryFaults() (faults []Fault) {
 	for f := range All {
 		if row := f.Row(); row.Group == g && !row.Secondary && row.Family == None {

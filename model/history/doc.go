@@ -43,15 +43,15 @@
 //
 //   - An operation is indeterminate if its caller crashes or it is still in flight when recording ends. Its return time
 //     is the moment the recorder finds out.
-//   - Calls that share a release request count as one operation.
+//   - If the client combines several release calls into one request, they count as one operation.
 //   - A grant's lease is the longer of the requested lease and the lease reported to the caller.
 //   - If a grant arrives after its caller gave up, the acquire remains indeterminate but may include the token and
 //     lease. In that case, its return time is the moment the reply was read.
-//   - A caller may pass its token to another client, so any release not marked "lane" counts as requested by the
-//     holder.
 //   - A release initiated by the client rather than a caller is marked "lane". It can only end a grant that no caller
 //     relies on; see [model.History.Outcomes]. If the recorder cannot observe these releases, the header must say "lane
 //     unrecorded".
-//   - For each reply known to be forged, add a taint line with the reply's token, or 0 if it has none. This exempts
-//     every operation with that key and token, and all timeouts on the key, from checking.
+//   - Any other release is assumed to be on behalf of the lock's holder. This is true even if it comes from a different
+//     client, because a holder may share its token.
+//   - For each reply known to be forged, add a "taint" line with the reply's token, or 0 if it has none. The checker
+//     then ignores the outcome of every operation with that key and token, as well as all timeouts on the key.
 package history

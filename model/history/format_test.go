@@ -42,8 +42,8 @@ func TestReadAndWrite(t *testing.T) {
 	h := example(t)
 	require.Equal(t, model.Header{DriftPPM: 200, LaneRecorded: true}, h.Header)
 	require.Equal(t, model.Op{
-		Kind: model.Release, Outcome: model.NotFound, Attempts: 255, Lane: true, Client: 2, Key: 2, Token: math.MaxUint64,
-		Call: model.Stamp{Seq: 7, At: 200}, Return: model.Stamp{Seq: 8, At: 300},
+		Kind: model.Release, Outcome: model.NotFound, Attempts: 255, Lane: true, Client: 2, Key: 2,
+		Token: math.MaxUint64, Call: model.Stamp{Seq: 7, At: 200}, Return: model.Stamp{Seq: 8, At: 300},
 	}, h.Ops[3])
 
 	var written bytes.Buffer

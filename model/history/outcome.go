@@ -5,8 +5,9 @@ import (
 	"ticketing/model/trace"
 )
 
-// OutcomeOf converts a trace outcome to a history outcome, keeping only what it proves about the service. It returns 0
-// for the outcome of Close.
+// OutcomeOf converts a trace outcome to a history outcome. Several trace outcomes map to the same result, because a
+// history records only what an outcome proves about the service. Histories do not include calls to Close, so OutcomeOf
+// returns 0 for trace.Closed.
 func OutcomeOf(o trace.Outcome) model.Outcome {
 	switch o {
 	case trace.Granted:
@@ -32,9 +33,9 @@ func OutcomeOf(o trace.Outcome) model.Outcome {
 	return 0
 }
 
-// WaitMayBeOver reports whether enough time has elapsed for the client's own timer to have ended an acquire's wait.
-// Like the "terms" guarantee in client/PROTOCOL.md, it allows one second for rounding.
+// WaitMayBeOver reports whether an acquire has waited long enough that the client itself may have timed it out. Like
+// the "terms" guarantee in client/PROTOCOL.md, it allows one second for rounding.
 //
-// If it returns false, a [trace.Expired] outcome cannot be due to the client's timer and should be recorded as
-// TimedOut.
+// Use it to interpret a [trace.Expired] outcome, which does not say whether the client or the server ended the wait. If
+// WaitMayBeOver returns false, the timeout must have come from the server and should be recorded as TimedOut.
 func WaitMayBeOver(wait, elapsed trace.Time) bool { return elapsed >= wait-trace.Second }

@@ -24,8 +24,8 @@ var wrongEncodings = []struct{ magic, advice string }{
 	{"\xef\xbb\xbf", "the file begins with a byte order mark (BOM): remove these 3 bytes"},
 }
 
-// Read parses a history file. Errors have the form "line N: reason" and wrap any error from in.
-// Read does not check that the operations are consistent; a [Validator] does.
+// Read parses a history file. Errors have the form "line N: reason" and wrap any underlying I/O error. Read does not
+// check that the operations are consistent; use a [Validator] for that.
 func Read(in io.Reader) (*model.History, error) {
 	lines := bufio.NewReaderSize(in, lineMax)
 	start, _ := lines.Peek(3)

@@ -1,4 +1,4 @@
-// Package probe implements coverage probes, after FoundationDB's CODE_PROBE.
+// Package probe implements coverage probes, modeled on FoundationDB's CODE_PROBE.
 //
 // A probe counts how often a rare branch, fault or interleaving occurs. A long sweep fails if any probe is never hit,
 // because that means the simulations no longer cover the case. The client core, the network, the cluster and the
@@ -66,8 +66,8 @@ func (c *Counts) Take() map[string]uint64 {
 	return hits
 }
 
-// Attach calls v.SetProbes(c) if v implements that method. Use it for interface values, such as client cores, where
-// only some implementations have probes.
+// Attach calls v.SetProbes(c) if v has that method, and does nothing otherwise. It is useful when only some
+// implementations of an interface have probes.
 func (c *Counts) Attach(v any) {
 	if p, ok := v.(interface{ SetProbes(*Counts) }); ok {
 		p.SetProbes(c)

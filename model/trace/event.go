@@ -30,11 +30,14 @@ type ConnID uint64
 
 // An Owner identifies an acquire.
 type Owner struct {
-	// Client is the client that sent this owner or, if none did, the client that received it. It is None if the event
-	// has no owner.
+	// Client is the index of the client that sent an acquire with this owner. If no client sent one, it is the client
+	// that received the owner in a reply. Client is None if the event has no owner.
 	Client int16
-	// N is the opaque owner value on the wire; 0 is valid. Wire 0.4 has no owners, so the simulator numbers the acquire
-	// frames instead. It then fills in each reply's key and owner or token from the request with the same ID.
+	// N is the opaque owner value on the wire; 0 is valid.
+	//
+	// Wire 0.4 has no owners, so the simulator assigns a number to each acquire frame instead. Replies on that wire
+	// identify their request only by ID, so the simulator copies the missing fields (key, owner or token) from the
+	// request into the reply's event.
 	N uint64
 }
 
@@ -45,8 +48,8 @@ type Kind uint8
 // means Frame, Offset, and whichever of ID, Op, Key, LeaderCheck, Owner, Token, Wait, Lease and Word apply. Challenges,
 // digests and keep-alives also count as frames.
 //
-// Events include a client's raw bytes only if they do not form a valid frame, so a correct handshake never exposes the
-// digest (rule redact).
+// To keep the authentication digest out of traces (rule redact), events include the raw bytes that a client wrote only
+// if those bytes are not a valid frame.
 //
 // When adding a kind, also add it to the appropriate group in kind.go.
 const (
@@ -54,8 +57,8 @@ const (
 
 	// Caller events. All of these also set Client, Incarnation and Op.
 
-	// A caller calls Acquire. Sets Key, Wait, Lease, Deadline and Recovery. The durations have not yet been rounded
-	// (rule seconds).
+	// A caller calls Acquire. Sets Key, Wait, Lease, Deadline and Recovery. Wait and Lease are the caller's values,
+	// before the client rounds them up to whole seconds (rule seconds).
 	AcquireCalled // acquire-called
 	// A caller calls Release. Sets Key and Token.
 	ReleaseCalled // release-called
@@ -72,8 +75,9 @@ const (
 
 	// The client dials. Sets Conn, Node and Word. Node is None if the address is not configured.
 	DialStarted // dial-started
-	// The client writes a frame, or the end of one, as part of the WriteStarted event that follows. If a short write
-	// truncates the frame, writing the remainder does not repeat this event. Sets Conn and the frame fields.
+	// The client writes a frame, or the last part of one. The next WriteStarted event describes the write itself. A
+	// frame is reported only once, even if a short write forces the client to write the remainder again. Sets Conn and
+	// the frame fields.
 	FrameWritten // frame-written
 	// The client starts a write. Sets Conn and Size. If the write ends mid-frame, Word holds the partial frame.
 	WriteStarted // write-started
@@ -108,8 +112,8 @@ const (
 	MalformedRead // malformed-read
 	// A node writes bytes. Sets Data, Offset and the connection fields.
 	BytesWritten // bytes-written
-	// A node forges a reply. The event is emitted for both the forgery and the reply it replaces. Sets the connection
-	// and frame fields.
+	// A node forges a reply. One event describes the forged reply, and another describes the genuine reply that it
+	// replaces. Sets the connection and frame fields.
 	ReplyForged // reply-forged
 	// An acquire starts waiting for a lock. Sets Op, Key and Owner.
 	AcquireQueued // acquire-queued
@@ -142,9 +146,9 @@ const (
 	ProcessResumed // process-resumed
 	// A clock jumps. Sets Jump and either Client or Node.
 	ClockJumped // clock-jumped
-	// A fault that has no dedicated event kind is injected. Sets Fault and, where relevant, Pause or Jump. If the fault
-	// affects a single node, client or connection, the event identifies it. For fault.Switch, Word is a printable
-	// description of the preemption point in the client's code.
+	// A fault is injected. This kind is used for faults that have no event kind of their own. Sets Fault and, where
+	// relevant, Pause or Jump and the affected node, client or connection. For fault.Switch, Word is printable text
+	// that describes where in the client's code the goroutine was preempted.
 	FaultInjected // fault-injected
 	// The most recent bytes sent in one direction are lost. Sets Size, ToNode and the connection fields.
 	BytesLost // bytes-lost
@@ -159,9 +163,9 @@ const (
 
 	// A client decides to release a grant that no caller received. Sets Client, Key and Token.
 	GrantOrphaned // grant-orphaned
-	// A node writes a frame as part of the preceding BytesWritten event. Sets Node and the connection and frame fields.
-	// If a fault forged or altered the write, Data holds the frame's bytes, except for keep-alives and malformed
-	// frames.
+	// A node writes a frame. The preceding BytesWritten event describes the write itself. Sets Node and the connection
+	// and frame fields. If a fault forged or altered the write, Data holds the frame's bytes. Data is never set for
+	// keep-alives or malformed frames.
 	ReplyWritten // reply-written
 	// The preceding fault starts blocking traffic in one direction. Sets Client, Node and ToNode.
 	PartitionBegan // partition-began
@@ -169,8 +173,8 @@ const (
 	PartitionEnded // partition-ended
 	// Bytes reach a node. Sets Node, Offset, Size and the connection fields.
 	BytesArrived // bytes-arrived
-	// A client prints a line; see [LogLine]. The event precedes the client's actions in the same step. Sets Client,
-	// Incarnation and Data.
+	// A client logs a line; see [LogLine]. Within a step, log events come before the events for the client's actions.
+	// Sets Client, Incarnation and Data.
 	ClientLogged // client-logged
 	// The run stops with bytes still in flight in one direction. Sets Size, ToNode and the connection fields.
 	BytesInFlight // bytes-in-flight
@@ -213,11 +217,12 @@ type Event struct {
 
 	// HalfClose is true if the client shut down only its sending side, which counts as a close. Hash ignores it.
 	HalfClose bool
-	// Buffered is set on ReplyRead events for clients with nonzero slack. It means that the frame reached the client's
-	// socket, but the trace does not show when the client read it. Hash ignores it.
+	// Buffered is true if a ReplyRead event shows only that the frame reached the client's socket, and not that the
+	// client has read it. This is the case for clients that may take time to react (see Traits.Slack). Hash ignores
+	// this field.
 	Buffered bool
-	// Assumed is set on a FrameSent event if the connection ended before the write reported a result, so the frame must
-	// be assumed sent. Hash ignores it.
+	// Assumed is set on a FrameSent event if the connection ended before the write returned. The client cannot tell
+	// whether the frame was sent, so it must assume that it was. Hash ignores this field.
 	Assumed bool
 
 	Frame  wire.Op // type of the frame; wire.OpNone if it is malformed

@@ -7,7 +7,7 @@ import (
 	"ticketing/model/rule"
 )
 
-// A Failure describes a property violation in one run. It is the source for terminal output, reports and HTML pages.
+// A Failure describes a property violation in one run. Terminal output, reports and HTML pages are generated from it.
 //
 // Invariant violations set Event, Related and Notes. Failures with no associated event, such as panics, are described
 // by Notes alone.
@@ -16,29 +16,31 @@ type Failure struct {
 	At       Time   `json:"at_ns"`    // simulated time at which the failure was detected
 	Step     int64  `json:"step"`     // step in which the failure was detected
 
-	// Rules contains every invariant that the failure violates; Property is the most specific one. Rules is empty
-	// unless the invariant checker reported the failure against a client.
+	// Rules contains every invariant that the failure violates; Property names the most specific one. Rules is set only
+	// if the invariant checker detected the failure and attributed it to a client.
 	Rules rule.Set `json:"-"`
 	// AfterServerFault is true if the server had already broken an assumption when the failure was detected.
 	AfterServerFault bool `json:"-"`
 
-	// Event is the event that violates the invariant. If the client failed to react, Event is the event it should have
-	// reacted to, which may be from an earlier step.
+	// Event is the event that violates the invariant. If the violation is a missing reaction, Event is the event that
+	// the client should have reacted to. In that case, it may be from a step before the failure was detected.
 	Event Event `json:"-"`
 	// Omission is true if the client failed to react to Event. The first note describes the required reaction.
 	Omission bool `json:"-"`
-	// Related is the kind of the earlier event that Event contradicts. If a required action never happened, Related is
-	// the kind of the event that triggered the requirement.
+	// Related is the kind of the earlier event that makes Event a violation. For example, if Event resends an acquire,
+	// Related is FrameSent, for the first send. If the client omitted a required action, Related is the kind of the
+	// event that made the action necessary.
 	Related Kind `json:"-"`
 	// RelatedStep is the related event's step, or 0 if only its kind is known.
 	RelatedStep int64 `json:"-"`
-	// Call identifies another pending call on the same client that the notes mention. It is 0 if the notes mention only
-	// calls belonging to Event or the related event.
+	// Call is set if Notes mentions a pending call that is not part of Event or the related event. The call belongs to
+	// the same client. Call is 0 if there is no such call.
 	Call OpID `json:"-"`
 	// Request is the write event for another request mentioned in the notes, or nil.
 	Request *Event `json:"-"`
-	// Differing is set if the notes report that a rerun diverged from the original run. It holds the first differing
-	// event from each, original first. A run that had already ended contributes no event.
+	// Differing is set if the failure is that a rerun diverged from the original run. It holds the first pair of events
+	// that differ: one from the original run, then one from the rerun. If either run had already ended at that point,
+	// its event is omitted.
 	Differing []Event `json:"-"`
 
 	// Notes holds human-readable explanations, one line each.

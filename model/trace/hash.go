@@ -5,8 +5,8 @@ import (
 	"math/bits"
 )
 
-// Hash combines e with before, the hash of the preceding events, and returns the new hash. Identical runs produce the
-// same hash on every platform.
+// Hash adds e to a running hash of the trace. It takes the hash of the preceding events and returns the updated hash.
+// Identical runs produce the same hash on every platform.
 //
 // Hash is called for almost every event. For speed, it packs the fields into words and multiplies them in independent
 // pairs that the CPU can pipeline. The constants are arbitrary odd numbers.

@@ -7,10 +7,10 @@ import (
 // IDSeparator separates the parts of a [Failure.ID].
 const IDSeparator = ":"
 
-// ID returns a stable identifier for the way f violates its property. It does not depend on the seed or on the wording
-// of the notes, and its parts run from general to specific.
+// ID returns a stable identifier for this kind of failure. The ID does not depend on the seed or on the wording of the
+// notes. It consists of colon-separated parts, ordered from general to specific.
 //
-// For an invariant, the parts are the rule, the kind of f.Event with its frame or outcome, and f.Related:
+// For an invariant, the parts are the rule, the kind of f.Event (including its frame type or outcome), and f.Related:
 //
 //	no-resend:frame-written.acquire:frame-sent
 //

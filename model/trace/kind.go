@@ -11,8 +11,8 @@ func (k Kind) OfCaller() bool {
 	return false
 }
 
-// OfClient reports whether k is a client input, a client action or a caller event. Faults injected into a client do not
-// count.
+// OfClient reports whether k is a client input, a client action or a caller event. It returns false for injected
+// faults, even those that affect a client.
 func (k Kind) OfClient() bool {
 	switch k {
 	case DialStarted, FrameWritten, WriteStarted, ConnClosed, ConnOpened, FrameSent, FrameUnsent, WriteEnded,

@@ -2,8 +2,10 @@ package trace
 
 import "fmt"
 
-// A LogLine is one line of client log output, corresponding to a ClientLogged event. The core runs in the same process
-// as the simulator and the checkers, so their output cannot be attributed to a client and has Client set to None.
+// A LogLine is one line of a client's log output. It corresponds to a ClientLogged event.
+//
+// Client is None for lines printed in the simulator's own process. The client core, the simulator and the checkers all
+// run in that process, so there is no way to tell which of them printed a line.
 type LogLine struct {
 	Step   int64  `json:"step"`
 	At     Time   `json:"at_ns"`

@@ -24,8 +24,8 @@ const CloseOp OpID = 1 << 16
 // OpOf returns the operation ID for the given caller and part. Each client numbers its callers from 0.
 func OpOf(caller, part int) OpID { return OpID(1 + caller*NumParts + part) }
 
-// CallerOf is the inverse of [OpOf]; op must not be 0 or CloseOp. If a faulty client invented op, the caller may not
-// exist.
+// CallerOf is the inverse of [OpOf]; op must not be 0 or CloseOp. The result is not validated, so it may refer to a
+// nonexistent caller if op is a bogus ID from a faulty client.
 func CallerOf(op OpID) (caller, part int) {
 	return int((op - 1) / NumParts), int((op - 1) % NumParts)
 }

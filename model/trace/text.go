@@ -10,9 +10,9 @@ import (
 	"ticketing/model/fault"
 )
 
-// IsDetail reports whether e is routine enough to omit from a trace summary. Details include timers, step boundaries,
-// raw reads and writes, successful handshake frames, keep-alives, quiet faults, and a leader check's FrameSent event.
-// Writes that end mid-frame and frames altered by a fault are never details.
+// IsDetail reports whether e is routine enough to omit from a trace summary. Routine events include timers, step
+// boundaries, raw reads and writes, successful handshakes, keep-alives, faults marked Quiet, and FrameSent events for
+// leader checks. A write that ends mid-frame is always shown, as is a frame that was altered by a fault.
 func (e *Event) IsDetail() bool {
 	switch e.Kind {
 	case WriteStarted:
@@ -39,8 +39,8 @@ func (e *Event) IsDetail() bool {
 		e.Frame == wire.OpKeepAlive
 }
 
-// String describes the event in one human-readable sentence, whose wording may change. If the event reports a fault,
-// the fault's name follows in parentheses.
+// String describes the event in one human-readable sentence. If the event reports a fault, the fault's name follows in
+// parentheses. The wording is not stable and should not be parsed.
 func (e *Event) String() string {
 	if e.Fault != fault.None {
 		return e.sentence() + " (" + e.Fault.String() + ")"
@@ -68,8 +68,8 @@ func (e *Event) sentence() string {
 	return e.faultSentence()
 }
 
-// Brief is like String, but omits the owner, wait and lease of a frame. If the run has only one client, it also omits
-// which client a caller or a connection belongs to.
+// Brief is like String, but omits a frame's owner, wait and lease. If the run has only one client, Brief also omits the
+// suffix "of client 0" after callers and connections.
 func (e *Event) Brief(clients int) string {
 	brief := *e
 	switch e.Kind {
@@ -361,8 +361,8 @@ func (e *Event) Label() string { return e.messageText(Shorten(escape(e.Word)), "
 // BriefLabel is like Label, but writes a token as "#7".
 func (e *Event) BriefLabel() string { return e.messageText(Shorten(escape(e.Word)), " #", false) }
 
-// messageText formats the event's frame, abbreviating long numbers and using word in place of e.Word. It includes the
-// owner, wait and lease only if full is true.
+// messageText formats the event's frame, abbreviating long numbers. The word argument is the display form of e.Word.
+// The owner, wait and lease are included only if full is true.
 func (e *Event) messageText(word, tokenPrefix string, full bool) string {
 	const placeholder = "%" // replaced with word below, so that Describe does not escape it a second time
 	m := wire.Message{
@@ -438,8 +438,8 @@ func shorten(name string, limit, first, last int) string {
 	return strings.ToValidUTF8(name[:first]+"…"+name[len(name)-last:], "")
 }
 
-// quotedMax is the maximum number of bytes that Quote shows. Parsers reject an invalid frame within this many bytes, so
-// the output always includes the offending byte.
+// quotedMax is the maximum number of bytes that Quote shows. Parsers never need more bytes than this to detect an
+// invalid frame, so a quoted frame always includes the offending byte.
 const quotedMax = 256
 
 // Quote returns data in double quotes, using Go escape sequences for spaces and for bytes that are not printable ASCII.

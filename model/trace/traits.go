@@ -19,8 +19,8 @@ func (w Wire) String() string {
 	return "0.3"
 }
 
-// Wait converts a caller's requested wait to the value sent on wire w, both in milliseconds. It rounds like
-// [RoundUpToSeconds], except that on wire 0.4 a wait of 0 means try-lock and stays 0.
+// Wait converts the wait that a caller requested to the wait that is sent to the server. Both are in milliseconds. It
+// rounds like [RoundUpToSeconds], except that 0 is left unchanged on wire 0.4, where it requests a try-lock.
 func (w Wire) Wait(millis uint32) uint32 {
 	if w == Wire04 && millis == 0 {
 		return 0
@@ -28,23 +28,24 @@ func (w Wire) Wait(millis uint32) uint32 {
 	return RoundUpToSeconds(millis)
 }
 
-// RoundUpToSeconds rounds a duration up to whole seconds, with a minimum of one second, as a client must before sending
-// it (rule seconds). The argument and result are in milliseconds: 1500 becomes 2000, and 0 becomes 1000.
+// RoundUpToSeconds rounds a duration up to whole seconds, with a minimum of one second. Clients must round waits and
+// leases this way before sending them (rule seconds). The argument and result are in milliseconds: 1500 becomes 2000,
+// and 0 becomes 1000.
 func RoundUpToSeconds(millis uint32) uint32 { return max(1, (millis+999)/1000) * 1000 }
 
-// Traits describe a client to the simulator: the features its API supports and up to six bounds on its behavior. The
-// workload uses only the supported features.
+// Traits describe a client to the simulator. They list the features that the client's API supports, so that the
+// workload uses only those features. They also declare bounds on the client's behavior, such as its longest timeout.
 //
-// All bounds are optional. Declaring a looser bound than necessary never causes a failure, but a tighter bound lets the
-// checker evaluate more cases. Durations are measured on the client's clock. See sim/README.md for the defaults.
+// All bounds are optional; see sim/README.md for the defaults. A conservative bound never causes a false failure, but a
+// tighter bound lets the checker verify more of the client's behavior. Durations are measured on the client's clock.
 type Traits struct {
 	// Wire is the format that the client speaks.
 	Wire Wire
 	// Regrant is true if the client relies on the server to answer a repeated acquire with the owner's existing grant.
 	Regrant bool
-	// Sockets is true if the client is a real process. The simulator then uses numeric loopback addresses, a printable
-	// ASCII secret, keys without whitespace or control characters, and a latency of at least a millisecond. This field
-	// is set by the process adapter, not by the client.
+	// Sockets is true if the client is a real process. The simulator then restricts itself to numeric loopback
+	// addresses, printable ASCII secrets, keys without whitespace or control characters, and latencies of at least a
+	// millisecond. The process adapter sets this field; clients do not declare it.
 	Sockets bool
 
 	// Optional features of the client's API.
@@ -53,24 +54,28 @@ type Traits struct {
 	Shutdown        bool // the client can be closed
 	RepeatedRelease bool // a grant can be released more than once, even concurrently
 
-	// ShortestTimeout is the minimum time the client waits before giving up on a dial, write, reply, unsent call or
-	// orphan. For an acquire's reply, it is measured from the end of the acquire's wait. Smaller values are looser.
+	// ShortestTimeout is a lower bound on all of the client's timeouts. It covers dialing, writing, waiting for a
+	// reply, waiting to send a request, and releasing an orphaned grant. For an acquire, the reply timeout starts once
+	// the requested wait has elapsed. It is safe to underestimate this value.
 	ShortestTimeout Time
-	// LongestTimeout is an upper bound on every timeout, backoff and heartbeat interval, and on the total time for all
-	// attempts of one call. Larger values are looser.
+	// LongestTimeout is an upper bound on every timeout, backoff and heartbeat interval. It also bounds the total time
+	// that the client spends on all attempts of one call. It is safe to overestimate this value.
 	LongestTimeout Time
-	// Slack is how long the client may take to react to an input or a timer. Larger values are looser. Guests and
-	// drivers default to [DefaultSlack]. For other clients, 0 means that the client reacts within the same step.
+	// Slack is how long the client may take to react to an input or a timer. It is safe to overestimate this value. For
+	// WebAssembly guests and driver processes, 0 selects [DefaultSlack]. For other clients, 0 means that the client
+	// reacts within the same simulation step.
 	Slack Time
-	// Capacity is the number of concurrent calls the client can serve without rejecting or queueing any. Smaller values
-	// are looser.
+	// Capacity is the number of concurrent calls that the client can serve without rejecting or queueing any of them.
+	// It is safe to underestimate this value.
 	Capacity int
-	// Lane is the number of orphans the client can queue for release. The client promises to dial in order to release
-	// them, and to retry each release on new connections for at least ShortestTimeout. Smaller values are looser. With
-	// 0, the client promises only a single attempt, for one orphan at a time.
+	// Lane is the number of orphaned grants (grants that no caller received) that the client can queue for release. If
+	// Lane is positive, the client must reconnect as needed and keep retrying each release for at least
+	// ShortestTimeout. If Lane is 0, the client need only handle one orphan at a time and try to release it once. It is
+	// safe to underestimate this value.
 	Lane int
-	// SlowLeader is how long the leader can delay its challenge on every connection without locking the client out.
-	// Smaller values are looser. Values above the default require a dial timeout that grows between attempts.
+	// SlowLeader is the longest handshake delay that the client tolerates. The client must eventually connect even if
+	// the leader takes this long to send every challenge. It is safe to underestimate this value. A client should
+	// declare more than the default only if its dial timeout grows between attempts.
 	SlowLeader Time
 }
 
@@ -86,7 +91,9 @@ func (t Traits) WithDefaults() Traits {
 	return t
 }
 
-// FrozenLimit returns how long the client may leave a call waiting on a frozen node (guarantee progress). The limit
-// allows one timeout each for the next heartbeat, the heartbeat's reply, and a retry. Only calls with a longer wait can
-// show whether the client abandons a frozen node. [Traits.WithDefaults] must already have been applied to t.
+// FrozenLimit returns how long the client may leave a call waiting on an unresponsive node (guarantee progress). The
+// limit is three timeouts: one until the next heartbeat is sent, one for the heartbeat's reply, and one for a retry. To
+// test whether the client abandons such a node, a call must be willing to wait longer than this limit.
+//
+// Call [Traits.WithDefaults] before using FrozenLimit.
 func (t Traits) FrozenLimit() Time { return 3 * t.LongestTimeout }

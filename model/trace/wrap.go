@@ -11,9 +11,9 @@ const Columns = 110
 // NoBreak is a non-breaking space. [Wrap] replaces it with an ordinary space after wrapping.
 const NoBreak = "\u00a0"
 
-// Wrap word-wraps line to [Columns] and appends a newline. Continuation lines are indented by indent spaces, and no
-// line is broken before that column. Long words are never split. Do not wrap shell commands, because users need to copy
-// and paste them.
+// Wrap wraps a line of text to the width [Columns] and appends a newline. The indent argument is the number of spaces
+// at the start of each continuation line. Wrap never breaks a line within the indentation or in the middle of a word.
+// Do not use it on shell commands, because users need to copy and paste them.
 func Wrap(line string, indent int) string {
 	var b strings.Builder
 	column := 0

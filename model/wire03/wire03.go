@@ -211,8 +211,9 @@ func parse(buf []byte, m *wire.Message, op wire.Op, headerSize int) (int, error)
 	return n, nil
 }
 
-// split returns the tail and total length of the first frame in buf. The length is 0 if the frame is incomplete. The
-// tail begins at offset start; any earlier line feed is header data and does not end the frame.
+// split finds the line feed that ends the first frame in buf. It returns the frame's tail (the bytes after the header)
+// and the frame's total length, which is 0 if the frame is incomplete. The binary header may itself contain line feeds,
+// so the search skips the header and begins at buf[start].
 func split(buf []byte, start int) (tail []byte, n int, err error) {
 	buf = buf[:min(len(buf), MaxFrame)]
 	if len(buf) <= start {
@@ -227,8 +228,8 @@ func split(buf []byte, start int) (tail []byte, n int, err error) {
 	return nil, 0, nil
 }
 
-// validKey reports whether a frame's tail is a valid key. It need not check for line feeds, which a tail cannot
-// contain.
+// validKey reports whether the tail of a frame is a valid key. There is no need to check for line feeds, because a line
+// feed would have ended the frame.
 func validKey(tail []byte) bool {
 	if len(tail) == 0 || len(tail) > MaxKey {
 		return false

@@ -51,8 +51,9 @@ func mode(slot uint8) byte {
 	return 1
 }
 
-// Digest returns the response to a challenge from the node in the given slot. If slot is NoSlot, cluster is ignored
-// because a single-node service has a fixed fingerprint. The digest must not appear in logs (rule redact).
+// Digest returns the response to a challenge from the node in the given slot. A slot of NoSlot indicates a single-node
+// service, which uses a fixed fingerprint instead of the cluster argument. The digest must not appear in logs
+// (rule redact).
 func Digest(secret string, cluster Fingerprint, slot uint8, nonce []byte) [DigestSize]byte {
 	if slot == NoSlot {
 		cluster = sha256.Sum256([]byte("ticketing/single/v3"))

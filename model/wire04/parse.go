@@ -32,8 +32,9 @@ func ParseRequest(buf []byte, m *wire.Message) (int, error) { return parse(buf, 
 // ParseReply is the [wire.Parser] for a server's frames after the handshake. See also [CheckReply].
 func ParseReply(buf []byte, m *wire.Message) (int, error) { return parse(buf, m, replyOp) }
 
-// Rejection returns the request ID and error code with which to reject the invalid request at the start of buf. err is
-// the error from ParseRequest. ok is false if wire 0.4 has no code for err.
+// Rejection returns the request ID and error code that a server should send in reply to an invalid request. The request
+// must be at the start of buf, and err must be the error that ParseRequest returned for it. Rejection returns false if
+// wire 0.4 has no code for that error.
 func Rejection(buf []byte, err error) (id uint64, code string, ok bool) {
 	switch reason, _ := err.(Error); reason {
 	case ErrKey, ErrLease, ErrToken:
@@ -137,9 +138,9 @@ func validate(m *wire.Message) error {
 
 func validSlot(slot uint8, nodes int) bool { return slot == NoSlot || nodes > 1 && int(slot) < nodes }
 
-// CheckReply performs the checks that need more context than ParseReply has. It returns ErrSlot if m's slot is invalid
-// for the given number of nodes, and ErrKind if m is not a valid reply to the given request type. request is ignored
-// for leader notices.
+// CheckReply validates a parsed reply against the request type and the cluster size, which ParseReply does not know. It
+// returns ErrSlot if m refers to a node that does not exist, and ErrKind if m is not a valid reply to that type of
+// request. Leader notices do not answer a request, so they are valid with any request type.
 func CheckReply(m *wire.Message, request wire.Op, nodes int) error {
 	switch {
 	case layouts[m.Op].slot && !validSlot(m.Slot, nodes):

@@ -12,7 +12,8 @@
 //   - Challenges, redirects (M) and leader notices (L) identify a node by its Slot.
 //   - The Text of an error (E) is one of seven codes.
 //
-// Key sets are not supported. Key set requests are parsed just enough for a server to reject them.
+// Key sets, which acquire or release several keys in one request, are not supported. Such requests are parsed just
+// enough for a server to reject them.
 package wire04
 
 import (

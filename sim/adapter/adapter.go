@@ -24,17 +24,18 @@ type Client interface {
 	// Start discards all state and restarts the client, for a new run or after a simulated crash. A client that wants
 	// to dial before its first call can request a Tick through Deadline.
 	Start(now trace.Time, s *Setup) error
-	// Step handles one input and returns once the client is idle. now is the time on the client's clock, which may
-	// drift and may jump in either direction. The simulator performs the returned effects in order. They remain valid
-	// until the next Step.
+	// Step handles one input and returns once the client is idle. The now argument is the time on the client's clock,
+	// which may drift or jump in either direction. The simulator performs the returned effects in order. The effects
+	// remain valid until the next Step.
 	Step(now trace.Time, in *Input) ([]Effect, error)
 	// Deadline returns the time on the client's clock when it next needs a Tick, or [trace.Never]. Once the deadline
 	// passes, the simulator may deliver another input instead of the Tick, so every Step must handle expired timers.
 	Deadline() trace.Time
 }
 
-// An Attributor is a Client that can map an acquire request on the wire to the call that caused it. For other clients,
-// the simulator infers the mapping by giving each of the client's pending acquires a distinct (key, lease) pair.
+// An Attributor is a Client that can identify the call behind each acquire request it sends. If a client is not an
+// Attributor, the simulator gives each pending call a distinct combination of key and lease, and uses those values to
+// match requests to calls.
 type Attributor interface {
 	// AcquireOf returns the call whose request the latest Step wrote with the given owner, or 0 if there is none.
 	AcquireOf(owner uint64) trace.OpID
@@ -62,13 +63,16 @@ type Adapter struct {
 	Worker []string
 	// Build is a hash of the client's code, or 0 if the client is compiled into the simulator.
 	Build uint64
-	// Cost is the approximate duration of a run relative to a run of this module's core; 0 means 1. Batch sizes and
-	// search budgets are divided by Cost. It is declared rather than measured so that results are the same on every
-	// machine.
+	// Cost is roughly how many times slower this client is to simulate than this module's core; 0 means 1. Slower
+	// clients get smaller batches and search budgets. Cost is declared rather than measured so that results are the
+	// same on every machine.
 	Cost int
-	// ShrinkSteps is the budget for shrinking one failure, in simulation steps, before scaling by Cost. Counting steps
-	// rather than time makes the result the same on every machine. The default is 3,000,000, or about 10 s of CPU time.
-	// The search that follows a replay uses a tenth of this budget.
+	// ShrinkSteps limits the simulation steps spent shrinking one failure. Counting steps rather than time makes the
+	// result the same on every machine. The default is 3,000,000, or about 10 s of CPU time. The limit is scaled down
+	// for slow clients; see Cost.
+	//
+	// If a replay no longer reproduces its failure, the search for that failure in similar runs gets a tenth of this
+	// budget.
 	ShrinkSteps int
 	// StepCPU is how much CPU time a step in a worker process may use before it counts as a hang; 0 means 500 ms. A
 	// step normally takes microseconds. Limiting CPU time rather than wall-clock time avoids false alarms when the
@@ -104,8 +108,8 @@ type Setup struct {
 	// OwnerBase is the starting point for clients that generate owner IDs from a counter. Counting up from it yields
 	// IDs that are unique within the run and easy to read.
 	OwnerBase uint64
-	// Tuning is a *demux.Options with the timeouts and table sizes the scenario chose for this module's client. Other
-	// clients ignore it.
+	// Tuning holds the timeouts and table sizes chosen by the scenario, as a *demux.Options. Only this module's client
+	// uses it.
 	Tuning any
 	// OpShift is used to test large operation IDs. An adapter that forwards IDs to its client should shift them left by
 	// this many bits.
@@ -114,19 +118,20 @@ type Setup struct {
 	Scope bool
 	// Source supplies the client's scheduling decisions, so that they are recorded and shrunk with the run.
 	Source choice.Source
-	// Reserve lets a client learn during a Step how many bytes it sent, as it would from send(2). It offers size more
-	// bytes to a writable connection and returns how many the network accepts. The client may call it repeatedly until
-	// the network accepts fewer bytes than offered. The Step must then return a single Write containing exactly the
-	// accepted bytes, even if there are none.
+	// Reserve lets a client find out immediately how much of a write the network accepts, like the result of send(2).
+	// It takes a writable connection and the number of bytes to send, and returns the number accepted.
 	//
-	// After each call, the sending thread is preempted for the returned pause, so a reply can arrive before the send
+	// The client may call Reserve repeatedly during a Step, but must stop once the network accepts fewer bytes than
+	// offered. That Step must return a single Write containing exactly the accepted bytes, even if there are none.
+	//
+	// After each call, the sending thread sleeps for the returned pause. This allows a reply to arrive before the send
 	// returns.
 	Reserve func(conn trace.ConnID, size int) (accepted int, pause trace.Time)
 	// Preempter schedules goroutine preemptions for clients that set [Adapter.Guest]. It may be nil.
 	Preempter Preempter
-	// MaybeInject is for adapters that simulate transport faults themselves. The adapter calls it during a Step
-	// wherever f could occur on conn. It reports whether to inject f and, if so, records the fault in the trace.
-	// MaybeInject may be nil.
+	// MaybeInject reports whether to inject the given fault on conn and, if so, records the fault in the trace.
+	// Adapters that simulate transport faults themselves call it during a Step, at each point where the fault could
+	// occur. MaybeInject may be nil.
 	MaybeInject func(f fault.Fault, conn trace.ConnID) bool
 	// Probes counts the client's coverage probes. It may be nil.
 	Probes *probe.Counts
@@ -142,9 +147,9 @@ type Preempter interface {
 	// Passes is called when the client reaches the point selected by Distance. If it returns true, the goroutine passes
 	// the point without being preempted, and the client calls Passes again at the next eligible point.
 	Passes(PreemptionPoint) bool
-	// Preempted records a preemption. where is a printable description of the call the goroutine was about to make.
-	// pause is how long the goroutine sleeps on the client's clock, or 0 if it only yields. [trace.Traits.Slack] must
-	// allow for the pause.
+	// Preempted records that a goroutine was preempted. It takes a printable description of the call the goroutine was
+	// about to make, and how long the goroutine will sleep on the client's clock. A pause of 0 means that the goroutine
+	// only yields. [trace.Traits.Slack] must be large enough to cover the pause.
 	Preempted(where string, pause trace.Time)
 }
 

@@ -13,10 +13,11 @@ import (
 	"ticketing/sim/adapter/wasm"
 )
 
-// declareInputs prevents go test from reusing a cached result after a guest's or driver's code changes. The go command
-// tracks the packages a test imports and the files it opens, but not files read by child processes.
+// declareInputs prevents go test from reusing a cached result after the client's code changes. The go command tracks
+// the packages a test imports and the files it opens. It does not see the code of a guest or driver, because only child
+// processes read those files.
 //
-// Call declareInputs after the runs finish. The began argument must be a time before the client was compiled.
+// Call declareInputs after the runs finish, passing a time from before the client was compiled.
 func declareInputs(ctx context.Context, a *adapter.Adapter, began time.Time) {
 	switch {
 	case a.Driver != "": // There is no way to list every file a driver might load.
@@ -26,8 +27,8 @@ func declareInputs(ctx context.Context, a *adapter.Adapter, began time.Time) {
 		for _, path := range paths {
 			declare(path)
 		}
-		// The go command inspects the files only after the test ends. If a file was edited during the test, the result
-		// would be cached for code that never ran.
+		// Disable caching if a file was edited during the test. The go command inspects the files only after the test
+		// ends, so it would cache the result for a version of the code that never ran.
 		if err != nil || slices.ContainsFunc(paths, func(path string) bool { return changedSince(path, began) }) {
 			forbidReuse()
 		}
@@ -52,9 +53,9 @@ func forbidReuse() {
 // declare makes the cached test result depend on path, which must be absolute. If path is a directory, the result
 // depends on all the files in it.
 func declare(path string) {
-	// The go command ignores files outside the test's module, such as files in a replacement module. It checks only the
-	// path's prefix, so rewrite the path to start with the working directory, followed by as many ".." elements as
-	// needed. Resolve symbolic links first, because ".." refers to the parent of the real directory.
+	// The test cache ignores files outside the test's module, but it recognizes them only by their path prefix. To have
+	// such a file tracked anyway, open it through a path of the form workDir/../../file. Resolve symbolic links first,
+	// because ".." refers to the parent of the real directory.
 	workDir, _ := os.Getwd()
 	trueDir, _ := filepath.EvalSymlinks(workDir)
 	if relative, err := filepath.Rel(trueDir, path); err == nil {

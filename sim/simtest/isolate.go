@@ -11,8 +11,9 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// isolate returns an adapter that runs the client in worker processes. Each worker re-executes the test binary with
-// only t selected; inside a worker, isolate never returns. Under a debugger, the client runs in the current process.
+// isolate returns an adapter that runs the client in worker processes. Each worker re-executes the test binary and runs
+// only the current test. When called inside a worker, isolate never returns. Under a debugger, no workers are started
+// and the client runs in the current process.
 func isolate(t *testing.T, a *adapter.Adapter) *adapter.Adapter {
 	return sweep.Debuggable(sweep.Isolate(a, append(testFlags(), "-test.run="+pattern(t.Name()))...))
 }

@@ -44,8 +44,9 @@ import (
 type Options struct {
 	// Spec specifies what to simulate. To test your own client, set one of these fields:
 	//
-	//   - Client is a main package that connects a Go client to the simulator, given as an import path or a path
-	//     relative to the test's directory; see [wasm.Build]. The test result is cached until its sources change.
+	//   - Client is the import path or relative path of a main package that connects a Go client to the simulator; see
+	//     [wasm.Build]. Relative paths start at the test's directory. The test result is cached until the client's
+	//     sources change.
 	//   - Driver is a command that connects a client written in any language. It runs in the test's directory; see
 	//     [process.Open]. The test result is never cached.
 	sim.Spec
@@ -54,8 +55,8 @@ type Options struct {
 	Adapter *adapter.Adapter
 	// First is the first seed.
 	First uint64
-	// Seeds is the number of seeds to run. The default is 2,000, or 200 for a slow client such as a WebAssembly guest,
-	// and finishes in seconds. Under go test -short, [Run] uses a tenth of the default.
+	// Seeds is the number of seeds to run. The default is 2,000, or 200 for a slow client such as a WebAssembly guest.
+	// Either default takes only seconds. Under go test -short, [Run] uses a tenth of the default.
 	Seeds uint64
 
 	began     time.Time // a time before the client was compiled
@@ -133,10 +134,12 @@ func Run(t *testing.T, o Options) {
 	})
 }
 
-// deadlines returns the contexts that limit sweeping and shrinking. The sweep stops early to reserve some time before
-// the test's deadline. Shrinking may use half of that time, and the other half lets runs in progress finish.
+// deadlines returns contexts that stop the sweep and the shrinker before the test times out. The sweep stops first,
+// leaving some time in reserve. Half of the reserve is for shrinking failures, and the other half is for letting runs
+// in progress finish.
 //
-// The reserve is based on the total timeout rather than the time remaining, so consecutive sweeps cannot use it up.
+// The reserve is computed from the total timeout. If it were computed from the time remaining, each successive sweep in
+// a test binary would leave a smaller reserve.
 func deadlines(t *testing.T) (sweepCtx, shrinkCtx context.Context) {
 	deadline, ok := t.Deadline()
 	if !ok {
@@ -208,15 +211,16 @@ func (o Options) reportFailures(ctx context.Context, t *testing.T, failures []fa
 	}
 }
 
-// Failures runs the seeds and returns one failing run per finding, ordered by [sweep.Ranked]. It stops after about five
-// findings. It then appends the first run of each known violation that occurred too often for its declared percentage.
-// Use Failures in tests that expect a client to fail.
+// Failures runs the seeds and returns one example run for each distinct failure, ordered by [sweep.Ranked]. Use it in
+// tests that expect a client to fail. The sweep stops after about five distinct failures. If a known violation occurred
+// much more often than declared, the first run that hit it is appended to the results.
 //
-// Failures returns an error if the options are invalid, the client cannot be built or started, or the sweep tested too
-// little (see [sweep.Chunk.Shortfalls]), for example because no seed evaluated a selected check.
+// Failures returns an error if the options are invalid or the client cannot be built or started. It also returns an
+// error if the sweep tested too little, for example if no seed exercised one of the selected checks; see
+// [sweep.Chunk.Shortfalls].
 //
-// Unlike [Run], Failures survives a crash or hang only if the client is a guest, a driver or wrapped by
-// [sweep.Isolate].
+// Unlike [Run], Failures does not start a worker process. If an in-process client crashes or hangs, so does the test,
+// unless the client is wrapped with [sweep.Isolate]. Guests and drivers are always isolated.
 func Failures(o Options) ([]sim.Result, error) {
 	o, err := o.resolve(context.Background(), false)
 	if err != nil {
@@ -231,8 +235,8 @@ func Failures(o Options) ([]sim.Result, error) {
 	return results, err
 }
 
-// sweep implements Failures for resolved options and also returns the sweep's totals. It returns an error if ctx cut
-// the sweep short.
+// sweep does the work of Failures and also returns the sweep's totals. It returns an error if ctx is done before all
+// seeds have run. The caller must already have filled in the options by calling resolve.
 func (o Options) sweep(ctx context.Context, progress func(*sweep.Chunk)) (*sweep.Chunk, []failure, error) {
 	// Use a single worker so that the findings are deterministic even if the sweep stops early.
 	total, err := sweep.Run(ctx, sweep.Options{

@@ -9,8 +9,9 @@ import (
 	"ticketing/model/rule"
 )
 
-// Checks is a set of checks. The zero value selects all of them. The selection never affects a seed's trace. Broken
-// server assumptions are always detected, as are client panics, hangs and self-reported errors.
+// Checks is a set of checks to apply to a run. The zero value selects all of them. The selection affects only what is
+// reported, never how a seed is simulated. Some problems are reported regardless of the selection: broken server
+// assumptions, client panics and hangs, and errors the client reports about itself.
 //
 // The text form is a comma-separated list. Each item is "linearizability", "contract", "policy", "invariants" (both
 // contract and policy), or the ID of a single invariant. The policy is checked only for this module's core. To select
@@ -69,8 +70,9 @@ func (c Checks) Named(yield func(name string, checks Checks) bool) {
 	}
 }
 
-// Outside returns the names in c's text form that select none of the checks in set. A group such as "contract" is
-// returned only if none of its members is in set. A zero set is treated as empty.
+// Outside returns the names of the checks in c that are not in the given set. Checks are grouped as in the text form,
+// and a group such as "contract" is returned only if none of its members is in the set. Here a zero set means no checks
+// rather than all checks.
 func (c Checks) Outside(set Checks) (names []string) {
 	for name, checks := range c.Named {
 		if checks&set == 0 {

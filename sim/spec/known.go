@@ -17,11 +17,13 @@ import (
 // any checks or affect the verdict.
 //
 // Each entry is a [trace.Failure.ID] and normally must match exactly: "quiescence" does not accept
-// "quiescence:busy-loop". Invariant violations are the exception. Their IDs always have three parts, so the leading
-// parts can act as a wildcard: "cancel" accepts every failure reported under that rule.
+// "quiescence:busy-loop". For invariant violations, whose IDs always have three parts, an entry may give just the first
+// one or two parts. For example, "cancel" accepts every violation of the "cancel" rule.
 //
-// An entry may end with the percentage of seeds in which each matching ID is expected, as in "cancel=2.5%". Percentages
-// are checked only over a whole sweep. Entries are sorted and comma-separated. The zero value accepts nothing.
+// An entry may also state how often a violation is expected: "cancel=2.5%" means that each matching ID should occur in
+// about 2.5% of seeds. Percentages are checked only over a whole sweep.
+//
+// Entries are sorted and comma-separated. The zero value accepts nothing.
 type Known string
 
 var knownEntry = regexp.MustCompile(`^[a-z0-9-]+(:[a-z0-9.-]+){0,2}(=(100(\.0)?|\d\d?(\.\d)?)%)?$`)

@@ -29,8 +29,8 @@ type Rates struct {
 }
 
 // ParseRates parses a list such as "drop=0.2,leader-change,net.split,others=0". Group names may be abbreviated to a
-// unique prefix. ParseRates returns an error if a name is unknown or repeated, a rate is outside [0, 1], or a variant
-// is enabled while its fault family is disabled.
+// unique prefix. ParseRates returns an error if a name is unknown or repeated, if a rate is outside [0, 1], or if the
+// list disables a fault but enables one of its variants.
 func ParseRates(list string) (rates Rates, err error) {
 	if list == "" {
 		return rates, nil

@@ -24,8 +24,8 @@ const (
 	NoFaults = -1
 )
 
-// A Spec specifies what to simulate. A Spec, a seed and a build together determine the result. The zero value selects
-// the same defaults as a sweep.
+// A Spec specifies what to simulate. For a given build of the simulator and client, the same Spec and seed always
+// produce the same result. The zero value selects the same defaults as a sweep.
 //
 // Configurations, results, replay files and checkpoints all embed a Spec. Results are aggregated only if their Specs
 // are equal.
@@ -116,8 +116,8 @@ func checkSize(name string, n, limit int) error {
 	return nil
 }
 
-// A Setting is a [Spec] field in text form. It appears as "--Name Value" on the ticketsim command line and as "Name
-// Value" in a replay file. Only "ticketsim explore" sets calls and fault-budget.
+// A Setting is a [Spec] field in text form. For example, it appears as "--nodes 3" on the ticketsim command line and as
+// "nodes 3" in a replay file. The --calls and --fault-budget flags exist only for "ticketsim explore".
 type Setting struct{ Name, Value string }
 
 // A field pairs a setting's name with a pointer to its value in a Spec.

@@ -61,7 +61,9 @@ func TestParseKnown(t *testing.T) {
 
 	k, err = ParseKnown("quiescence=2.5% quiescence cancel=1% cancel:a=100.0% moved")
 	require.NoError(t, err)
-	for id, want := range map[string]Percentage{"quiescence": 25, "cancel:b": 10, "cancel:a": 1000, "moved": 0, "busy": 0} {
+	for id, want := range map[string]Percentage{
+		"quiescence": 25, "cancel:b": 10, "cancel:a": 1000, "moved": 0, "busy": 0,
+	} {
 		share, stated := k.Percentage(id)
 		require.Equal(t, want, share, id)
 		require.Equal(t, want > 0, stated, id)

@@ -13,8 +13,8 @@ type Effects struct {
 	// Reordered counts replies read while an earlier request on the same connection was still unanswered. This also
 	// happens without faults, when a later request overtakes a queued acquire.
 	Reordered uint64 `json:"reordered_replies"`
-	// Lost counts requests that were sent but never read by a node, plus results the leader decided but no client read.
-	// Runs that are cut short are excluded, because their messages may still be in flight.
+	// Lost counts requests that were sent but never reached a node, and replies from the leader that never reached a
+	// client. Runs that are cut short are excluded, because their messages may still be in flight.
 	Lost uint64 `json:"lost_messages"`
 	// LeaderChanges counts elections won by a node other than the previous leader.
 	LeaderChanges uint64 `json:"leader_changes"`

@@ -41,16 +41,16 @@ type Summary struct {
 	Rejected     uint64 `json:"faulty_server_rejected"`
 
 	Scorecard Scorecard `json:"scorecard"`
-	// Exercised covers the checks that are not on the Scorecard: linearizability and the policy invariants. For each
-	// check, it counts the runs in which the client could have failed it.
+	// Exercised counts the runs that put each check to the test, meaning that the client had an opportunity to fail. It
+	// covers only the checks that are not on the Scorecard: linearizability and the policy invariants.
 	Exercised Counts `json:"exercised"`
 }
 
 // Counts maps names to counts.
 type Counts map[string]uint64
 
-// Summary.Histories uses these names in addition to the checker's verdicts. A history that passes the checker is
-// counted as either Linearizable or Vacuous.
+// These constants are keys of Summary.Histories. They classify the histories that passed the linearizability check. All
+// other histories are counted under the name of the checker's verdict.
 const (
 	Linearizable = "linearizable"
 	Vacuous      = "vacuous"   // the history contains no grant that could have exposed a violation
@@ -142,8 +142,9 @@ func Of(r *Run) Summary {
 func (r *Run) historyName() string {
 	checked := r.Checked
 	if r.Damaged != nil && checked.Verdict == checker.Pass {
-		// After a server fault any verdict is possible, even Invalid, since the server may grant the same token twice.
-		// Only a failure to reach a verdict is worth reporting.
+		// The history was linearizable until the server misbehaved. Violations after that point are expected, and the
+		// history may even be invalid if the server granted a token twice. Report the verdict for the full history only
+		// if the checker gave up or hit an internal error.
 		checked = r.Damaged
 		if checked.Verdict != checker.Unknown && checked.Verdict != checker.InternalError {
 			return FaultyServer

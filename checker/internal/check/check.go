@@ -44,8 +44,8 @@ func (v *View) Count(i rule.Invariant) {
 	v.Exercise(i)
 }
 
-// Exercise records that the client had an opportunity to violate invariant i. Policy checks use it instead of Count,
-// because their evaluations are not counted.
+// Exercise records that the client had an opportunity to violate invariant i. Policy checks call Exercise rather than
+// Count, because the score keeps counts only for contract invariants.
 func (v *View) Exercise(i rule.Invariant) { v.Found.Score.Exercised |= i.Set() }
 
 // IsRoutine reports whether the current event is a timer, the end of a step, or progress on a read or write. Most
@@ -61,15 +61,16 @@ func (v *View) IsRoutine() bool {
 // CallText names a call in a report, as in "acquire by caller 2 of client 0".
 func (v *View) CallText(call *facts.Call) string { return trace.OperationText(v.Index, call.Op) }
 
-// HintText contrasts the leader hint in frame, which named v.Addrs[addr], with the dial in the current event. It quotes
-// both addresses because they may differ only slightly, for example in the port.
+// HintText returns the report text for a dial that ignored a leader hint. The hint arrived in the given frame and
+// pointed to v.Addrs[addr]. The text quotes both the hinted and the dialed address, because they may differ only
+// slightly, for example in the port.
 func (v *View) HintText(frame facts.EventRef, addr int) string {
 	return fmt.Sprintf("%v named node %d as the leader, with the address %s; the dial is to %s",
 		frame, addr%v.Nodes, trace.Quote([]byte(v.Addrs[addr])), trace.Quote(v.Event.Word))
 }
 
-// WhyUnwritten returns the report note for a request that was never written. If the client left a frame unfinished, the
-// result points that out; otherwise it is the given note.
+// WhyUnwritten returns an explanation for a request that was never written. If the client stopped writing partway
+// through a frame, the explanation says so. Otherwise WhyUnwritten returns note unchanged.
 func (v *View) WhyUnwritten(note string) string {
 	if conn := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.MidFrame && !conn.Down }); conn != nil {
 		return "the client wrote an incomplete frame on " + facts.ConnText(conn.ID) + " and did not finish it"
@@ -89,17 +90,17 @@ func (v *View) FailAll(i rule.Invariant, others rule.Set, earlier facts.EventRef
 	v.Report(i, f, earlier.Step)
 }
 
-// FailFor is like Fail, but also associates the failure with call. Use it when the note mentions a call that neither
-// event refers to.
+// FailFor is like Fail, but also records which call was affected. Use it when the message mentions a call that cannot
+// be identified from the current event or the earlier one.
 func (v *View) FailFor(call *facts.Call, i rule.Invariant, earlier facts.EventRef, format string, args ...any) {
 	f := NewFailure(v.Event, i.String(), earlier.Kind, fmt.Sprintf(format, args...))
 	f.Call = call.Op
 	v.Report(i, f, earlier.Step)
 }
 
-// Omit reports that the client violated invariant i by failing to act. cause is the earlier event that required a
-// reaction. related is a second event to include in the report, such as the call that should have returned; its kind
-// becomes part of the failure ID.
+// Omit reports that the client violated invariant i by failing to act. The cause argument is the event that the client
+// should have reacted to. The related argument is a second event to show in the report, such as the start of a call
+// that never returned. The related event's kind becomes part of the failure ID.
 func (v *View) Omit(i rule.Invariant, cause *trace.Event, related facts.EventRef, format string, args ...any) {
 	v.OmitAll(i, 0, cause, related, fmt.Sprintf(format, args...))
 }
@@ -118,7 +119,7 @@ func (v *View) Report(i rule.Invariant, f *trace.Failure, relatedStep int64) {
 	found := v.Found
 	f.Rules |= i.Set()
 	if i == rule.Closes {
-		f.Rules |= rule.ShutDown.Set() // Policy rule shut-down subsumes the closes guarantee.
+		f.Rules |= rule.ShutDown.Set() // The "shut-down" policy rule includes the "closes" guarantee.
 	}
 	f.Rules &= found.Checked
 	if slices.ContainsFunc(found.Failures, f.Repeats) {
@@ -136,8 +137,8 @@ func (v *View) Report(i rule.Invariant, f *trace.Failure, relatedStep int64) {
 	found.Score.Broken |= f.Rules
 }
 
-// addCircumstances adds notes with relevant context to f, a violation of i. The context matters because a check sees
-// only a bug's symptom, which may appear long after the event the client mishandled.
+// addCircumstances adds background notes to a failure, such as the client's recent dials. These notes help the reader
+// find the cause, because a check sees only the symptom of a bug, which may appear long after the actual mistake.
 func (v *View) addCircumstances(i rule.Invariant, f *trace.Failure) {
 	if f.Omission && v.Event.Kind == trace.RunEnded {
 		f.Notes = append(f.Notes, "the run ends here, so all time limits count as expired: the client has no timer "+
@@ -156,8 +157,8 @@ func (v *View) addCircumstances(i rule.Invariant, f *trace.Failure) {
 	f.Notes = append(f.Notes, v.DescribeCutOff(f.Event.Conn)...)
 }
 
-// isAboutDials reports whether the dial history is relevant to f, a violation of i. It is relevant if the client failed
-// to reach the leader, or if a call waiting for a connection returned too early or too late.
+// isAboutDials reports whether the report for f should list the client's recent dials. The list is useful if the client
+// failed to reach the leader, or if a call that was waiting for a connection returned too early or too late.
 func (v *View) isAboutDials(i rule.Invariant, f *trace.Failure) bool {
 	switch i {
 	case rule.Recovers, rule.Progress, rule.Paced, rule.Proven, rule.Pacing:
@@ -169,8 +170,8 @@ func (v *View) isAboutDials(i rule.Invariant, f *trace.Failure) bool {
 	return false
 }
 
-// NewFailure returns a failure stating that e violates property. related is the kind of the earlier event that e
-// contradicts, and note explains the contradiction.
+// NewFailure returns a failure stating that event e violates the given property by contradicting an earlier event. The
+// related argument is the earlier event's kind, and the note explains the contradiction.
 func NewFailure(e *trace.Event, property string, related trace.Kind, note string) *trace.Failure {
 	return &trace.Failure{
 		Property: property, At: e.At, Step: e.Step, Event: e.Clone(), Related: related, Notes: []string{note},

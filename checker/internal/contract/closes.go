@@ -15,7 +15,7 @@ import (
 //   - to withdraw a cancelled acquire (rule cancel)
 //   - when an operation on the connection stalls (rule stall)
 //
-// Once Close is called, the client may stop reading, so checkShutDown applies instead.
+// These checks stop once Close is called, because the client may then stop reading. checkShutDown covers that period.
 
 // checkFatalFrames reports each connection that stays open after a fatal frame.
 func checkFatalFrames(v *check.View) {
@@ -36,8 +36,8 @@ func checkFatalFrames(v *check.View) {
 	}
 }
 
-// mustCloseForFrame reports whether conn is still up after delivering a fatal frame that the client is required to
-// read.
+// mustCloseForFrame reports whether the client received a fatal frame on conn and has yet to close the connection. It
+// returns false if the client had a valid reason not to read the frame.
 func mustCloseForFrame(v *check.View, conn *facts.Conn) bool {
 	return conn.SawFatal() && !conn.Down && !conn.Torn && !conn.Tainted && !v.Shutdown.Called
 }
@@ -55,9 +55,9 @@ func countClose(v *check.View) {
 	}
 }
 
-// cancels verifies that the client closes the connection when a written acquire is cancelled, because the protocol
-// offers no other way to withdraw a request. The connection may stay open if a reply, a timeout or Close could have
-// ended the call first.
+// cancels verifies that the client closes the connection if a caller cancels an acquire that was already written.
+// Closing is the only way to withdraw a request in this protocol. The connection may stay open if a reply, a timeout or
+// Close could have ended the call before the cancellation did.
 type cancels struct {
 	open []cancel `state:"unused: slack"`
 }
@@ -121,9 +121,12 @@ func checkStalls(v *check.View) {
 	}
 }
 
-// oldestWork finds the oldest operation on conn that must close the connection if it stalls: a handshake, a write, or a
-// release the client started itself. It returns the operation's first event and when it began waiting, or nil if there
-// is none. Callers' requests are excluded because the client may fail the call and keep the connection.
+// oldestWork finds the oldest unfinished handshake, write or client-initiated release on conn. If one of these
+// operations stalls, the client must close the connection. Callers' requests are not considered, because the client may
+// handle a stall by failing just that call.
+//
+// It returns the event that started the operation and the time at which the wait began. The event is nil if there is no
+// such operation.
 func oldestWork(v *check.View, conn *facts.Conn) (start *facts.EventRef, since facts.Moment) {
 	// A real process considers a write complete once the socket buffers the bytes, even if the trace still shows it as
 	// pending.

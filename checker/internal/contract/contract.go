@@ -9,8 +9,8 @@
 //	requests.go   a request is well-formed and matches its caller's arguments
 //	releases.go   no token is guessed, and no lock in use is released
 //
-// Reaction checks require the client to act within a generous bound, either its slack (the declared time it needs to
-// react to an input) or a multiple of its longest timeout:
+// Reaction checks require the client to act within a generous time limit. The limit is either the client's declared
+// reaction time (its slack) or a multiple of its longest timeout:
 //
 //	returns.go    calls return
 //	closes.go     broken connections are closed
@@ -20,17 +20,17 @@
 //	dials.go      dials follow leader hints and back off after errors
 //	progress.go   the client keeps dialing and moves on from broken nodes
 //
-// No-harm checks apply only to calls that are undisturbed or already answered:
+// No-harm checks apply only if nothing has gone wrong during a call (it is undisturbed) or its reply has arrived:
 //
 //	disturbance.go  defines when a call is undisturbed
 //	harm.go         the client does not fail or delay a call, or close its connection, without reason
 //
-// When two inputs race, the client may act as if either came first, but it must react to one of them. When the trace
-// does not show which call a request belongs to, the case is skipped, since a sweep provides thousands of unambiguous
-// ones.
+// When two inputs race, the client may act as if either came first, but it must react to one of them. If the trace does
+// not show which call a request belongs to, the checks skip that request. Little coverage is lost, since a sweep
+// produces thousands of unambiguous cases.
 //
-// Do not fix a false alarm by adding a special case. A false alarm means that either the check assumes too much and
-// should be relaxed, or the list of disturbances is incomplete.
+// Do not fix a false alarm by adding a special case. Either the check assumes too much and should be relaxed, or the
+// list in disturbance.go is incomplete.
 //
 // Package facts defines the terms used here and records the state that checks share. A check with private state is
 // responsible for copying and encoding it.
@@ -57,8 +57,8 @@ type Checks struct {
 	delay       delay
 }
 
-// Observe checks one client event. Reports lead with the first failure, so when two checks can detect the same mistake,
-// the more specific one runs first.
+// Observe checks one client event. The order of the checks matters because a report highlights the first failure. If
+// two checks can detect the same mistake, the more specific one runs first.
 func (k *Checks) Observe(v *check.View) {
 	d := &k.disturbance
 	d.update(v)

@@ -9,8 +9,9 @@ import (
 	"ticketing/model/wire03"
 )
 
-// This file checks where and when a client dials. A dial can be attributed to a preceding frame only if the client uses
-// one connection at a time; a pooled client may be dialing for a different pool entry.
+// This file checks where and when a client dials. Some of the checks treat a dial as the client's reaction to the last
+// frame it read. That is safe only if the client uses one connection at a time, because a client with a pool may be
+// dialing to replace an unrelated connection.
 
 // checkAddress reports a dial to an unconfigured address, which the client can only have learned from a leader hint.
 func checkAddress(v *check.View, latest *hint) {
@@ -33,9 +34,11 @@ func mayDialForOther(v *check.View) bool {
 	return v.HasSlack() && (v.RecentDelay() > 0 || !v.HasReacted(v.FirstDialAt)) || v.Shutdown.Called
 }
 
-// hint verifies that the client's next dial follows a leader hint (rules moved and notice). The check applies only if
-// the client is stable or the hinting node has already served it. Otherwise the hint may be part of a redirect loop,
-// which the client need not follow.
+// hint verifies that when a node redirects the client, the next dial goes to the named leader (rules moved and notice).
+//
+// A client that is still searching for the leader may ignore a hint, because the nodes could be redirecting it in a
+// loop. The check therefore applies only if the client was operating normally, or if the node that sent the hint had
+// already served one of its requests.
 type hint struct {
 	given bool
 	node  int16
@@ -160,9 +163,9 @@ func (k *pause) encode(e *facts.Encoder) {
 	}
 }
 
-// pace detects a client that retries in a tight loop (rule paced). A dial is unpaced if it starts the instant a
-// connection goes down and within unpacedWithin of the previous dial. The limit on consecutive unpaced dials is two per
-// address plus maxUnpaced.
+// pace detects a client that redials in a tight loop (rule paced). A dial counts as "unpaced" if it starts as soon as a
+// connection goes down and closely follows the previous dial (see unpacedWithin). A client may make at most maxUnpaced
+// such dials in a row, plus two for each configured address.
 type pace struct {
 	unpaced  int        // consecutive unpaced dials since a call last started or returned
 	dialedAt trace.Time // on the simulator's clock, which is unaffected by clock faults
@@ -188,8 +191,8 @@ func (k *pace) observe(v *check.View) {
 	}
 }
 
-// checkRetry applies rule paced to clients that retry on open connections after an error reply. The limit lets a client
-// try every node once without pausing.
+// checkRetry reports a client that keeps resending a rejected request without pausing (rule paced). It allows enough
+// immediate retries for the client to try every node once.
 func checkRetry(v *check.View) {
 	call := v.Call
 	if call != nil && v.RejectionsInARow(call) > trace.MaxNodes && !call.Tainted && !v.IsShared(call) {

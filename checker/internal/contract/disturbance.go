@@ -22,11 +22,12 @@ import (
 // until the client is stable again, meaning that a call started after the last disturbance has received its reply. A
 // call is undisturbed if it started while the client was stable and no disturbance has occurred since.
 //
-// Some clients fail a call rather than wait for a connection, so a call whose request is not yet written is checked
-// only if the client was also ready; see isReady.
+// Some clients fail a call rather than wait for a connection. A call whose request is not yet written is therefore
+// checked only if the client was already fully connected; see isReady.
 //
-// A client may ignore a reply only if an external disturbance races with it. Calls and connections that the client
-// abandons on its own do not count, or it could keep itself exempt indefinitely.
+// A client may ignore a reply only if an external disturbance occurs at about the same time. Disturbances that the
+// client causes itself, such as closing a connection, do not count. Otherwise a buggy client could avoid the check
+// forever by causing one disturbance after another.
 type disturbance struct {
 	latest   facts.Moment `state:"neutral: its order is encoded"` // the latest disturbance
 	warning  facts.Moment // the latest disturbance, "notice" or "busy"; any of these may delay new calls
@@ -52,8 +53,9 @@ func (d *disturbance) hasFoundReady(v *check.View, call *facts.Call) bool {
 	return d.isUndisturbed(v, call) && d.ready && v.Precedes(d.readyFrom, call.Start)
 }
 
-// hasUnracedReply reports whether call has a reply that the client must use, because no cancellation, timeout, Close or
-// new failure raced with it or followed it. Earlier disturbances are irrelevant.
+// hasUnracedReply reports whether the call received a reply that the client has no reason to ignore. The client may
+// ignore a reply if a cancellation, timeout, Close or connection failure occurs at about the same time or later.
+// Problems that occurred well before the reply do not count.
 func (d *disturbance) hasUnracedReply(v *check.View, call *facts.Call) bool {
 	if call.Stage != facts.Answered || call.Tainted || call.Cancelled || v.Shutdown.Called {
 		return false
@@ -65,8 +67,8 @@ func (d *disturbance) hasUnracedReply(v *check.View, call *facts.Call) bool {
 	return v.Precedes(d.external, call.ChangedAt) && !v.IsTimerDue()
 }
 
-// mayBackOff reports whether part of the client may still be backing off even though calls are succeeding again.
-// Examples are one entry in a connection pool, or a circuit breaker that applies only to acquires.
+// mayBackOff reports whether part of the client may still be backing off even though calls are succeeding again. For
+// example, one connection in a pool may be waiting to redial, or a circuit breaker may still be rejecting acquires.
 func (d *disturbance) mayBackOff(v *check.View) bool {
 	return !v.HasPassed(d.warning, v.Traits.LongestTimeout)
 }
@@ -155,8 +157,8 @@ func isDisturbance(v *check.View) bool {
 	return false
 }
 
-// isAftermath reports whether the current event is a consequence of an earlier disturbance: the client fails a call or
-// closes an unusable connection.
+// isAftermath reports whether the current event is the client's reaction to an earlier problem, either failing a call
+// or closing an unusable connection.
 func isAftermath(v *check.View) bool {
 	if v.Event.Kind == trace.OutcomeReached {
 		return v.Call != nil && (!hasResult(v) || v.Event.Outcome == trace.Declined)
@@ -164,12 +166,13 @@ func isAftermath(v *check.View) bool {
 	return v.Event.Kind == trace.ConnClosed && v.Conn != nil && !v.Conn.IsUsable()
 }
 
-// minGiveUpDelay returns the minimum time before the client may time out an operation. It subtracts the slack because
-// the client may start its timer before the operation appears in the trace.
+// minGiveUpDelay returns how long an operation must be pending before the client may time it out. The client may start
+// its timer shortly before the operation appears in the trace, so the result is its shortest timeout minus its reaction
+// time (slack).
 func minGiveUpDelay(v *check.View) trace.Time { return v.Traits.ShortestTimeout - v.Traits.Slack }
 
-// earliestTimeout returns the earliest moment at which the client may time out call. The client's timers may run from
-// the start of the call, even if the request was written much later.
+// earliestTimeout returns the earliest moment at which the given call may time out. It measures from the start of the
+// call, because the client may start its timers long before it writes the request.
 func earliestTimeout(v *check.View, call *facts.Call) facts.Moment {
 	limit := minGiveUpDelay(v)
 	if call.Stage != facts.Queued {

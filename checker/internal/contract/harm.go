@@ -10,8 +10,9 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks that the client does not fail calls, close connections or delay requests without reason. The checks
-// apply only to calls that are undisturbed or already answered.
+// This file checks that the client does not fail calls, close connections or delay requests without reason. A call is
+// checked only if nothing has gone wrong that could affect it (see disturbance.go), or if its reply has already
+// arrived.
 
 // checkFailure reports a call that fails without justification (rule justified-failure). If the call's reply had
 // already arrived, the violation is reported under the rule for handling that reply.
@@ -37,8 +38,8 @@ func checkFailure(v *check.View, d *disturbance) {
 	}
 }
 
-// failOverreaction reports that the client failed a call or closed a connection in response to a harmless input. This
-// violates both the given guarantee and the rules for handling the input.
+// failOverreaction reports that the client failed a call or closed a connection in response to a harmless input. It
+// marks the given guarantee as violated, along with the rules that specify how to handle that input.
 func failOverreaction(v *check.View, guarantee rule.Invariant, reaction string) {
 	in := &v.Input
 	v.FailAll(facts.MostSpecific(in.Rules), in.Rules|guarantee.Set(), in.EventRef,
@@ -50,8 +51,9 @@ func reactsToInputOn(v *check.View, conn trace.ConnID) bool {
 	return v.Input.Conn == conn && !v.IsTimerDue()
 }
 
-// mayBeFull reports whether the client may have rejected the current call because it was at capacity. A client with
-// slack may still be counting calls that just finished, so a recent reply also means it may have been full.
+// mayBeFull reports whether the client may have rejected the current call because it was at capacity. A client can take
+// a moment to free a slot after a reply arrives, so mayBeFull also returns true if any reply arrived at about the time
+// of the call.
 func mayBeFull(v *check.View) bool {
 	load := len(v.Calls)
 	for i := range v.Requests {
@@ -63,8 +65,8 @@ func mayBeFull(v *check.View) bool {
 	return load > v.Traits.Capacity || facts.First(v.Conns, justAnswered) != nil
 }
 
-// subjectText describes call's lock for a report. The lock is relevant because the client may have rejected the call
-// over state left by an earlier call for the same lock or grant.
+// subjectText returns report text that names the lock a rejected call was for. This helps with debugging, because an
+// earlier call for the same lock may have left stale state in the client and caused the rejection.
 func subjectText(v *check.View, call *facts.Call) string {
 	if call.Repeated {
 		return "the call repeats an earlier release of the same grant of " + keyText(v, int16(call.Key))
@@ -83,9 +85,9 @@ func nothingWrong(v *check.View) string {
 		trace.Span(v.Traits.ShortestTimeout)
 }
 
-// checkNeedlessClose reports a client that closes a connection while an undisturbed call is waiting on it (rule
-// justified-close). If a harmless input triggered the close, such as a matching reply, a leader notice or a partial
-// frame, the violation is reported under the rule for that input.
+// checkNeedlessClose reports a client that needlessly closes a connection that a call is using (rule justified-close).
+// The client may have been reacting to a harmless input, such as a normal reply, a leader notice or a partial frame. In
+// that case, the violation is reported under the rule for handling that input.
 func checkNeedlessClose(v *check.View, d *disturbance) {
 	call := undisturbedCallOn(v, d)
 	switch {
@@ -97,8 +99,9 @@ func checkNeedlessClose(v *check.View, d *disturbance) {
 	}
 }
 
-// countKept counts an evaluation for a harmless frame, provided that closing the connection now would be reported as a
-// violation.
+// countKept updates the coverage counts when the client receives a normal reply or a leader notice. Each such frame
+// tests that the client does not overreact by closing the connection. The frame is counted only if checkNeedlessClose
+// could catch that mistake, which requires that a call is waiting on the connection and nothing else has gone wrong.
 func countKept(v *check.View, d *disturbance) {
 	switch frame := v.Event.Frame; {
 	case d.fresh || undisturbedCallOn(v, d) == nil:
@@ -119,11 +122,12 @@ func undisturbedCallOn(v *check.View, d *disturbance) *facts.Call {
 	})
 }
 
-// delay verifies that a ready client writes each call's request within its slack (rule prompt).
+// delay verifies that a connected client writes each call's request promptly (rule prompt).
 //
-// A pooled client may have more entries than the trace has ever shown connected at the same time, and one of them may
-// keep backing off for up to the longest timeout after a disturbance. During that period, a late call is reported only
-// if the client eventually writes its request without dialing first.
+// The trace does not reveal the size of a client's connection pool. After a failure, a client may therefore look fully
+// connected while a call is actually waiting for one more connection to be redialed. That backoff can last as long as
+// the client's longest timeout. During this period, a delay is reported only if the client eventually writes the
+// request without dialing, which proves that it was not waiting for a connection.
 type delay struct {
 	late trace.OpID // a call that should have been written by now, or 0
 }

@@ -10,16 +10,16 @@ import (
 	"ticketing/model/trace"
 )
 
-// orphans verifies that the client releases grants that reach no caller (rule orphan), and does so before writing any
-// acquire called later (rule lane).
+// orphans verifies that the client releases every orphan, that is, every grant that reaches no caller (rule orphan).
+// The release must be written before any acquire that was called after the orphan arrived (rule lane).
 //
-// Clients choose how quickly to reconnect, so a release is required only if all of these conditions hold:
+// A client may take its time to reconnect, so a missing release is reported only if all of these conditions hold:
 //
-//   - The client proved it can write, by writing a later acquire before the orphan could have timed out.
+//   - The client had a chance to send the release, because it wrote a later acquire before the release could time out.
 //   - The client definitely read the grant and can tell that no caller holds it.
-//   - The release lane has capacity for the grant.
+//   - The client's queue of orphan releases (its release lane) was not full.
 //
-// A client that declares a release lane must also dial in order to send the release.
+// If a client declares that it has a release lane, it must also reconnect when necessary to send the release.
 type orphans struct {
 	outstanding []orphan
 	load        int // upper bound on the lane's length, including optional releases
@@ -37,11 +37,12 @@ type orphan struct {
 	dueAt facts.Moment `state:"neutral: its order is encoded"`
 	tried bool         // a release was written
 
-	// raced is true if another disturbance coincided with the grant, so the client may close the connection without
-	// reading it.
+	// raced is true if something else went wrong just as the grant arrived. The client may then close the connection
+	// without ever reading the grant.
 	raced bool `state:"scratch"`
-	// mustDial is true if the client must dial to send the release. This applies only if the client was stable when the
-	// grant arrived and has not been disturbed since, which rules out a long backoff.
+	// mustDial is true if the client must reconnect, if necessary, to send the release. It is false if the client was
+	// recovering from a failure when the grant arrived or has had a failure since, because the client may then be in a
+	// long backoff.
 	mustDial bool
 
 	// These fields record where and when the client wrote a later acquire ahead of this orphan's release.
@@ -76,8 +77,9 @@ func (k *orphans) observe(v *check.View, d *disturbance) {
 			}
 		}
 	case trace.StepEnded:
-		// A ready client has written all its queued releases. It is also stable, so they were all answered and no
-		// longer occupy the lane.
+		// The client is connected and has had time to write all its queued releases. None of them is still in flight,
+		// or d.ready would be false. They have therefore all left the release lane, so lower the estimate of its
+		// length.
 		if k.load > 0 && d.ready && v.HasReacted(d.readyFrom) && !v.IsWriting() {
 			k.load = len(k.outstanding)
 			k.overflows = min(k.overflows, len(k.outstanding))
@@ -184,9 +186,9 @@ func (k *orphans) check(v *check.View) {
 	}
 }
 
-// updateMissed determines whether the client skipped o's release when it wrote a later acquire. The client may have
-// assigned the release to a different connection, so all connections must stay ready for the full slack period before
-// the release counts as missed.
+// updateMissed determines whether the client missed its chance to release o. Writing a later acquire first is not
+// proof, because the release may be queued on a different connection. The release counts as missed only once every
+// connection has been ready for long enough that the client could have written it.
 func (o *orphan) updateMissed(v *check.View) {
 	switch {
 	case o.overtakenOn == 0 || o.missed:
@@ -197,8 +199,8 @@ func (o *orphan) updateMissed(v *check.View) {
 	}
 }
 
-// omission returns the rule the client violated by not yet releasing o, along with an explanation. The note is empty if
-// there is no violation.
+// omission returns the rule that the client violated by not yet releasing o, and a note that explains the violation.
+// The note is empty if there is no violation.
 func (o *orphan) omission(v *check.View) (_ rule.Invariant, note string) {
 	switch {
 	case o.missed && v.HasPassed(o.arrivedAt, v.Traits.ShortestTimeout):

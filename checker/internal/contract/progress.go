@@ -20,8 +20,9 @@ func isToNonLeader(v *check.View, conn *facts.Conn) bool {
 	return conn.Node != v.Server.Leader() && conn.Node != trace.None
 }
 
-// checkLeavesFrozenNode reports a call that waits too long on a node other than the leader. Broken nodes that pass the
-// leader check are exempt, because to a client they look like a leader whose lock is held by someone else.
+// checkLeavesFrozenNode reports a call that waits too long on a node other than the leader. It makes an exception for
+// broken nodes that still answer leader checks. A client cannot distinguish such a node from a real leader that is
+// waiting for the lock to become free.
 func checkLeavesFrozenNode(v *check.View) {
 	limit := v.Traits.FrozenLimit()
 	if !mustProgress(v) || !v.HasPassed(v.Health.Since, limit) {
@@ -41,11 +42,11 @@ func checkLeavesFrozenNode(v *check.View) {
 	}
 }
 
-// search limits how many connection attempts a client may spend on nodes other than the leader. Overlapping attempts
-// count as one, so a pool gets as many rounds as a single connection.
+// search verifies that the client finds the leader within a limited number of connection attempts. Concurrent attempts
+// count as one, so that a client with a connection pool does not reach the limit sooner than other clients.
 //
-// A client may try other nodes any number of times while it is backing off from the leader, so a violation is reported
-// only if the search also outlasts the backoff.
+// After failing to reach the leader, a client may avoid that node for a while and try the others any number of times. A
+// violation is therefore reported only if the search also lasts longer than any such backoff could.
 type search struct {
 	attempts int
 	since    facts.Moment // when the first attempt ended
@@ -114,8 +115,8 @@ func (k *search) isAttempt(v *check.View, conn *facts.Conn) bool {
 // inactivity detects a client that has stopped trying: it fails an acquire without dialing or writing anything, even
 // though all its backoffs have expired.
 //
-// A backoff may fail calls for up to the longest timeout, and those failures may open a circuit breaker for the same
-// period again. Calls that fail after that point do not extend the allowance.
+// A client may stay inactive for up to twice its longest timeout. This allows for a backoff during which calls fail,
+// followed by a circuit breaker that opens because of those failures. Further failed calls do not extend the limit.
 type inactivity struct {
 	since facts.Moment   // when the client was last active or had a reason to back off
 	call  facts.EventRef // the first acquire called after twice the longest timeout without activity, if any
@@ -167,8 +168,8 @@ func (k *inactivity) check(v *check.View) {
 	*k = inactivity{since: v.Now()}
 }
 
-// checkRecovers requires the client's last recovery attempt to succeed. After faults stop, the workload makes several
-// attempts to acquire a free lock, and Call.Recovery counts them down to 1.
+// checkRecovers verifies that the client works again after faults stop. The workload makes several attempts to acquire
+// a free lock, and a violation is reported only if the final attempt fails. Call.Recovery is 1 for that attempt.
 func checkRecovers(v *check.View) {
 	switch call := v.Call; {
 	case call.Recovery == 0 || call.Tainted || v.Shutdown.Called:

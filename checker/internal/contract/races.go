@@ -8,13 +8,14 @@ import (
 	"ticketing/model/trace"
 )
 
-// racedGrant tracks a grant that matches a request but never reaches the caller, because a cancellation, deadline or
-// client timeout preceded it or raced with it (rule orphan).
+// racedGrant verifies that the client does not leak a lock when a grant arrives too late (rule orphan). A grant is too
+// late if the call has already been cancelled or timed out, or if that happens at about the same time.
 //
-// The trace does not show which event the client saw first, so the checker accepts either reaction:
+// The trace does not show whether the client was still tracking the request when it read the grant, so the checker
+// accepts either reaction:
 //
-//   - If the request was still pending, the client must release the grant.
-//   - Otherwise the grant is unmatched, and the client must close the connection.
+//   - If the client was still tracking the request, it must release the grant.
+//   - Otherwise the grant looks like an unexpected reply, and the client must close the connection.
 //
 // Doing neither is a violation. Tracking one grant at a time is enough to catch a client that leaks them.
 type racedGrant struct {
@@ -48,9 +49,11 @@ func (k *racedGrant) observe(v *check.View, lane *orphans) {
 	}
 }
 
-// mayNotFit reports whether the client may drop the grant because its release lane is full. A ready client writes its
-// queued releases, so the lane can be full only if the trace shows recent background releases or the client may be
-// pausing after an error reply.
+// mayNotFit reports whether the client may drop the grant because its queue of background releases is full.
+//
+// The overflow count is only an upper bound, so more evidence is needed. A connected client writes queued releases
+// promptly, which means that a full queue shows up in the trace as recent background releases. The exception is a
+// protocol with error replies, where the client may hold releases back while it waits to retry.
 func (k *racedGrant) mayNotFit(v *check.View, lane *orphans) bool {
 	inUse := !v.HasReacted(k.freedAt) || facts.First(v.Requests, isBackgroundRelease) != nil
 	return lane.overflows > 0 && (inUse || v.HasErrorReplies())
@@ -77,9 +80,10 @@ func (k *racedGrant) check(v *check.View) {
 		return
 	}
 
-	// The client may pick any connection for the release, so all of them must be ready. The release is also waived if
-	// it may have timed out while the client was blocked on a write or held up. Time spent unblocked does not count
-	// toward that timeout, because this check may run long after the release was due.
+	// Stop requiring the release if the client may have been unable to send it. That is the case if any connection is
+	// not ready, since the client may have chosen that one. It is also the case if the client was paused or blocked for
+	// so long that the release timed out. Time during which the client was free to write does not count, or a client
+	// could pass this check just by waiting.
 	if !k.missed {
 		unblocked := v.Now().Unblocked - k.at.Unblocked
 		k.pending = isReady(v) && !v.MayHavePassed(k.at, minGiveUpDelay(v)+unblocked)

@@ -13,11 +13,13 @@ import (
 // This file checks that the client releases only grants it actually received (rule orphan), and never a grant that one
 // of its callers holds (rule holder).
 //
-// Grants that were ever orphans are exempt. For example, if a forged copy of a grant arrives unmatched, the client must
-// release it, and cannot know that the real grant is about to arrive for a caller.
+// The client may always release a grant that once arrived with no caller waiting for it. For example, a faulty node may
+// send a forged copy of a grant ahead of the real one. The client must release the copy, and cannot know that a caller
+// is about to receive the same token.
 
-// checkRelease checks a release frame. Releases of keys outside the workload are ignored, unless the token suggests
-// that the frame was meant for an open call.
+// checkRelease verifies that the client is allowed to write the current release frame. It ignores releases of keys that
+// the workload does not use, unless the token matches a pending Release call. Such a match suggests that the client
+// corrupted that call's key.
 func checkRelease(v *check.View) {
 	if v.Event.Frame != wire.OpRelease {
 		return
@@ -38,8 +40,9 @@ func hasTokenOf(call *facts.Call, release facts.MatchKey) bool {
 	return call.Release && call.NeedsRequest() && call.ID == release.ID
 }
 
-// checkGrantNotReleased verifies that the client does not return a grant it already released on its own. The client is
-// not at fault if an earlier caller released the grant, because a faulty node must then have issued the token twice.
+// checkGrantNotReleased verifies that the client does not give a caller a grant that the client already released on its
+// own. If the release came from an earlier caller instead, a faulty node must have issued the same token twice, so the
+// client is not to blame.
 func checkGrantNotReleased(v *check.View) {
 	if v.Event.Outcome != trace.Granted {
 		return
@@ -70,8 +73,9 @@ func failWithClosestCall(v *check.View, i rule.Invariant, related trace.Kind, no
 	v.Report(i, f, 0)
 }
 
-// closestCall looks for an unwritten call that differs from the current request only in its op, key or token. It
-// returns the call and a description of the difference, or nil if there is no such call.
+// closestCall looks for the call that the current request was probably meant for. The call must be waiting for its
+// request to be written, and may differ only in the operation, key or token. closestCall returns the call and a
+// description of the difference, or nil if there is no such call.
 func closestCall(v *check.View) (closest *facts.Call, difference string) {
 	frame := facts.MatchKeyOf(v.Event)
 	for i := range v.Calls {

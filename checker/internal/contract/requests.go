@@ -12,14 +12,15 @@ import (
 	"ticketing/model/wire03"
 )
 
-// This file checks the frames the client writes. Every frame must be valid (rule fatal). An acquire must still be
-// wanted (rules cancel and closes) and must carry the key, wait and lease its caller requested (rule terms).
+// This file checks the frames the client writes. Every frame must be valid (rule fatal). An acquire must carry the key,
+// wait and lease that its caller requested (rule terms). It must not be written at all if the call was made with a
+// cancelled context or after Close (rules cancel and closes).
 
 // checkWellFormed reports malformed frames and incorrect digests.
 func checkWellFormed(v *check.View) {
 	e := v.Event
-	// A client that fails to notice a malformed challenge answers it with an incorrect digest. Ignore that digest,
-	// because checkFatalFrames already reports the same mistake.
+	// Skip connections that already received a fatal frame. For example, a client that overlooks a malformed challenge
+	// goes on to send an incorrect digest, but checkFatalFrames already reports the underlying mistake.
 	if e.Frame != wire.OpNone || v.Conn == nil || v.Conn.SawFatal() || v.Conn.Tainted {
 		return
 	}
@@ -79,8 +80,8 @@ func checkTerms(v *check.View) {
 	}
 }
 
-// compareTerms compares the current acquire frame with call. If they differ, it reports the first difference as a
-// violation and returns false.
+// compareTerms checks that the current acquire frame carries the key, lease and wait that the caller requested. If not,
+// it reports the first difference as a violation and returns false.
 func compareTerms(v *check.View, call *facts.Call) (same bool) {
 	switch e := v.Event; {
 	case int32(e.Key) != call.Key:
@@ -101,15 +102,15 @@ func compareTerms(v *check.View, call *facts.Call) (same bool) {
 	return false
 }
 
-// acceptsLease reports whether ms milliseconds matches call's requested lease, allowing for rounding up to a whole
-// second.
+// acceptsLease reports whether a lease, given in milliseconds, matches the one the caller requested. The client may
+// round the lease up to a whole second.
 func acceptsLease(call *facts.Call, ms uint32) bool {
 	return call.Lease <= facts.Millis(ms) && facts.Millis(ms) <= facts.CeilSeconds(call.Lease)
 }
 
-// acceptsWait reports whether wait is a valid value for call's request. The client may deduct the time already elapsed,
-// and may shorten the wait so that the reply arrives before the caller's deadline. The wire format uses whole seconds,
-// so a one-second tolerance allows for any rounding mode.
+// acceptsWait reports whether the wait time in a request is consistent with the caller's arguments. The client may
+// deduct the time already elapsed, and may shorten the wait so that the reply arrives before the caller's deadline. The
+// comparison has a one-second tolerance because the client has to round the wait to whole seconds.
 func acceptsWait(v *check.View, call *facts.Call, wait trace.Time) bool {
 	if call.Wait == 0 && v.HasTryLock() {
 		return wait == 0
@@ -120,8 +121,9 @@ func acceptsWait(v *check.View, call *facts.Call, wait trace.Time) bool {
 	return min(left, untilDeadline)-trace.Second <= wait && wait <= facts.CeilSeconds(call.Wait)+trace.Second
 }
 
-// checkGrantTerms verifies that a returned grant reports the requested lease. If the client also reports how long the
-// grant is valid, it must assume that the lease began as soon as the request was written.
+// checkGrantTerms verifies that a grant returned to a caller has the requested lease. Some clients also tell the caller
+// how long the grant remains valid. That estimate must be conservative, counting the lease from the moment the request
+// was written.
 func checkGrantTerms(v *check.View) {
 	e, call := v.Event, v.Call
 	if e.Outcome != trace.Granted {
@@ -131,8 +133,8 @@ func checkGrantTerms(v *check.View) {
 		v.Fail(rule.Terms, call.Called, "the caller asked for a lease of %s, but its grant says %d ms",
 			trace.Span(call.Lease), e.Lease)
 	}
-	// Skip the validity check while the clock is catching up after a backward jump, because the trace does not show how
-	// long the client was held up.
+	// The check below needs to know how long the client was paused. Pauses cannot be measured while the clock is
+	// catching up after a backward jump, so skip the check during that time.
 	if e.Deadline == 0 || call.Conn == 0 || call.Tainted || v.Reading < v.Highest {
 		return
 	}
@@ -145,17 +147,17 @@ func checkGrantTerms(v *check.View) {
 	}
 }
 
-// failUnknownAcquire reports an acquire frame that belongs to no call. For most clients, the simulator matches frames
-// to calls by key and lease, so one of the two is probably wrong. The report compares the frame with the call it was
-// most likely meant for.
+// failUnknownAcquire reports an acquire frame that belongs to no call. The simulator usually matches frames to calls by
+// key and lease, so the client probably wrote the wrong key or lease. To show which, the report compares the frame with
+// the most similar call.
 func failUnknownAcquire(v *check.View) {
 	call := likelyCall(v)
 	switch {
 	case call == nil:
 		failWithClosestCall(v, rule.Terms, trace.AcquireCalled, "no caller is waiting to send an acquire")
 	case compareTerms(v, call):
-		// The key, lease and wait all match, so the frame's owner must differ from the one the client declared to the
-		// simulator for this call.
+		// The key, lease and wait all match, which leaves only the owner ID. The client must have told the simulator
+		// one ID for this call and written another.
 		v.Fail(rule.Terms, call.Called, "it differs from the %s in its owner: no open call was assigned %s",
 			v.CallText(call), v.Event.OwnerText())
 	}
@@ -177,9 +179,9 @@ func likelyCall(v *check.View) (likely *facts.Call) {
 	return likely
 }
 
-// resemblance scores how closely the current acquire frame matches call. An equal key ranks highest, followed by an
-// equal lease. The number of bytes the keys share breaks ties, since a client that mangles a key usually leaves part of
-// it intact.
+// resemblance scores how closely the current acquire frame matches the given call. A matching key scores highest,
+// followed by a matching lease. Ties are broken by how many bytes the two keys have in common, since a client that
+// corrupts a key usually leaves part of it intact.
 func resemblance(v *check.View, call *facts.Call) (n int) {
 	const leaseWeight = wire03.MaxKey + 1 // more than any number of shared bytes
 	e := v.Event
@@ -213,8 +215,8 @@ func lockText(v *check.View) string {
 	return keyText(v, v.Event.Key)
 }
 
-// keyText returns a workload lock's name as it appears in traces, followed by the caller's key string if the two
-// differ.
+// keyText returns a lock's name as it appears in traces. If callers use a different string as the key, that string is
+// added in parentheses.
 func keyText(v *check.View, key int16) string {
 	name := trace.KeyText(key)
 	if int(key) < len(v.KeyNames) && v.KeyNames[key] != name {

@@ -38,8 +38,8 @@ func checkResult(v *check.View, d *disturbance) {
 	}
 }
 
-// guaranteesOfResult returns the guarantees that the current call violates by returning a result that does not match
-// its reply.
+// guaranteesOfResult is called when a call's result does not match its reply. It returns any additional guarantees that
+// the wrong result violates.
 func guaranteesOfResult(v *check.View, d *disturbance) (rules rule.Set) {
 	call := v.Call
 	if d.isUndisturbed(v, call) || d.hasUnracedReply(v, call) {
@@ -60,16 +60,18 @@ func mayReuseResult(v *check.View) bool {
 	return v.Event.Outcome == trace.Released && g.Released || v.Event.Outcome == trace.NotFound && g.NotFound
 }
 
-// countReply counts the invariants that a call satisfies by returning its reply. Rules other than match and no-fifo
-// count only if the client had no reason to abandon the call, because otherwise a violation would look like a
-// legitimate failure.
+// countReply updates the coverage counts when a call correctly returns the result from its reply. A rule is counted
+// only if a violation could have been detected.
+//
+// Breaking most of these rules just makes the call fail, which goes unnoticed if the client also had a valid reason to
+// give up. In that case, only the "match" and "no-fifo" rules are counted.
 func countReply(v *check.View, d *disturbance) {
 	rules := v.Call.ReplyRules
 	if !d.isUndisturbed(v, v.Call) && !d.hasUnracedReply(v, v.Call) {
 		rules &= rule.Match.Set() | rule.NoFIFO.Set()
 	}
-	// A single-threaded process does not read the reply until its send returns, so it would find the waiter even if it
-	// registered it too late. Such a run does not exercise register-first.
+	// The "register-first" rule requires a client to be ready for a reply before it sends the request. A real process
+	// tests this rule only if it reads the reply before the send returns, which a single-threaded process never does.
 	if v.Traits.Sockets && !v.Call.ReadEarly {
 		rules &^= rule.RegisterFirst.Set()
 	}
@@ -78,8 +80,8 @@ func countReply(v *check.View, d *disturbance) {
 	}
 }
 
-// failMismatch reports that a call returned a result it never received in a reply. The failure is reported under the
-// rule that best explains where the result came from. others lists additional rules the result violates.
+// failMismatch reports that a call returned a result that the server never sent for it. The failure is reported under
+// the rule that best explains where the result came from. Any rules passed in are also marked as violated.
 func failMismatch(v *check.View, others rule.Set) {
 	call, in := v.Call, &v.Input
 	conn := v.FindConn(call.Conn)
@@ -97,7 +99,7 @@ func failMismatch(v *check.View, others rule.Set) {
 	case call.Stage == facts.Answered:
 		v.FailAll(facts.MostSpecific(call.ReplyRules), others|call.ReplyRules, call.Reply,
 			"this result contradicts %v", call.Reply)
-	case v.MayHaveUnparsedReply(call): // The result may be correct, so do not report rule match.
+	case v.MayHaveUnparsedReply(call): // The result may be correct, so do not blame the "match" rule.
 		v.FailAll(rule.Fatal, doubtRules(call), conn.BadFrame,
 			"no reply is valid from %v onward%s", conn.BadFrame, elsewhere)
 	case conn != nil && !conn.Down && conn.SawFatal() && conn.FatalRule != rule.Unmatched:
@@ -120,15 +122,16 @@ func failMismatch(v *check.View, others rule.Set) {
 	}
 }
 
-// mayMistakeFrame reports whether the frame just read is the most likely cause of the current outcome. A redirect or
-// error is not considered the cause if the call's wait may have expired anyway.
+// mayMistakeFrame reports whether the client probably mistook the frame it just read for the current call's reply. If
+// the frame is a redirect or an error and the call's wait may have expired, a timeout is the likelier explanation, so
+// the result is false.
 func mayMistakeFrame(v *check.View) bool {
 	waitIsOver := !v.Call.Release && v.MayHavePassed(v.Call.Start, v.Call.Wait)
 	return v.Input.Kind == trace.ReplyRead && (facts.IsResult(v.Input.Frame) || !waitIsOver)
 }
 
-// differenceText returns a note suffix describing how the reply just read differs from the current call's request. It
-// returns "" if the frame does not carry a result.
+// differenceText explains why the reply just read does not match the current call's request. The text is meant to be
+// appended to a failure message. It is empty if the frame does not carry a result.
 func differenceText(v *check.View) string {
 	call, reply := v.Call, v.EventOf(&v.Input.EventRef)
 	switch match := facts.MatchKeyOf(reply); {
@@ -147,8 +150,8 @@ func differenceText(v *check.View) string {
 	return ""
 }
 
-// otherConnText returns a note suffix pointing out that call's request and the reply used different connections. It
-// returns "" if they did not, or if call is nil.
+// otherConnText returns text to append to a failure message when a request and its reply used different connections. It
+// returns "" if they used the same connection or if call is nil.
 func otherConnText(call *facts.Call, reply trace.ConnID) string {
 	if call == nil || call.Conn == 0 || call.Conn == reply {
 		return ""

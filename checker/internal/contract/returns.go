@@ -10,9 +10,9 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks that calls return on time (rule returns). A call must return immediately after a reply, cancellation
-// or lost connection settles it, and never later than its deadline or an overall time limit. Outcomes are checked
-// elsewhere.
+// This file checks that calls return on time (rule returns). A call must return as soon as its outcome is decided by a
+// reply, a cancellation or a lost connection. It must also return by its deadline and within an overall time limit.
+// Other files check whether the outcome is correct.
 
 // checkReturnsOnce verifies that the returning call was started and has not already returned.
 func checkReturnsOnce(v *check.View) {
@@ -49,7 +49,7 @@ func countReturn(v *check.View) {
 }
 
 // checkCallsReact reports calls that remain open after a reply, cancellation or lost connection should have ended them.
-// Once Close is called, the client may stop reading, so checkShutDown applies instead.
+// It does nothing after Close is called, because the client may then stop reading. checkShutDown covers that period.
 func checkCallsReact(v *check.View) {
 	if v.Shutdown.Called {
 		return
@@ -86,12 +86,12 @@ func checkCallReacts(v *check.View, call *facts.Call) {
 	}
 }
 
-// failUnusedReply reports that call did not return after its reply arrived. The trace does not show why, so the note
-// lists everything unusual about the reply.
+// failUnusedReply reports a call that did not return after its reply arrived. The trace does not show why, so the
+// message lists everything unusual about the reply, such as arriving out of order.
 //
-// A specific rule such as no-fifo is blamed only if the reply was the first frame in its read. Otherwise the client may
-// simply have stopped parsing early, and blaming no-fifo would make the shrinker preserve a reordering that is
-// unrelated to the bug.
+// If the reply followed another frame in the same read, the client may simply have stopped parsing too early. The
+// failure is then reported under the general "match" rule. Blaming a specific rule such as "no-fifo" would force the
+// shrinker to keep the replies out of order, even if their order has nothing to do with the bug.
 func failUnusedReply(v *check.View, call *facts.Call) {
 	broken := facts.MostSpecific(call.ReplyRules)
 	var special []string
@@ -116,9 +116,9 @@ func failUnusedReply(v *check.View, call *facts.Call) {
 	v.OmitAll(broken, call.ReplyRules, v.EventOf(&call.Reply), call.Called, note+slackText(v))
 }
 
-// checkCallsEnd reports calls that outlast their deadline or the longest time the client's timers could justify. A call
-// may use its full wait twice, once to find a connection and once at the server. It may also spend one timeout on each
-// of four stages: the leader search, the dial, the write and the reply.
+// checkCallsEnd reports calls that miss their deadline or exceed an overall time limit. The limit lets a call spend its
+// requested wait time twice: once while finding a connection and once queued at the server. It also allows one timeout
+// for each of four stages: the leader search, the dial, the write and the reply.
 func checkCallsEnd(v *check.View) {
 	for i := range v.Calls {
 		call := &v.Calls[i]

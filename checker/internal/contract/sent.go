@@ -8,8 +8,9 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks the rules that depend on whether a request was sent: not-sent, no-resend, and the outcomes required
-// by ends-sent and cancel.
+// This file checks the rules that depend on whether a request was sent. A failed call must accurately report whether
+// its request may have reached the server (rules not-sent, ends-sent and cancel), and an acquire must never be sent
+// twice (rule no-resend).
 
 // checkClaimAboutSending verifies that a failed call accurately reports why it failed and whether its request was sent.
 func checkClaimAboutSending(v *check.View) {
@@ -31,9 +32,9 @@ func checkClaimAboutSending(v *check.View) {
 	}
 }
 
-// claimsNotSent reports whether the failed call's outcome implies that its request was never sent. Refused and Expired
-// promise that the lock was not granted, so they imply it too, unless the client received a "timed-out" or "busy"
-// reply.
+// claimsNotSent reports whether the failed call's outcome implies that its request was never sent. NotSent says so
+// directly. Refused and Expired promise that the lock was not granted. Without a "timed-out" or "busy" reply, the
+// client can make that promise only if it never sent the request.
 func claimsNotSent(v *check.View) bool {
 	denied := v.Call.Reply.Frame == wire.OpTimedOut || v.Call.Reply.Frame == wire.OpBusy
 	return v.Event.Outcome == trace.NotSent || !v.Event.Outcome.InDoubt() && !denied
@@ -77,8 +78,7 @@ func doubtRules(call *facts.Call) (rules rule.Set) {
 	return rules
 }
 
-// cancelIf returns a set containing rule cancel if the call was cancelled, since that rule then also governs the
-// outcome.
+// cancelIf returns a set containing the "cancel" rule if cancelled is true, and the empty set otherwise.
 func cancelIf(cancelled bool) rule.Set {
 	if cancelled {
 		return rule.Cancel.Set()
@@ -95,8 +95,9 @@ func checkMaybeSent(v *check.View) {
 	if call.Release && call.Cancelled {
 		return // The client may finish the release in the background.
 	}
-	// A client with slack may hand a request to an internal thread or buffer and be unable to take it back. It may
-	// therefore report Indeterminate whenever a connection was available, even if the trace shows no write.
+	// A client that works asynchronously may hand a request to an internal thread or buffer and be unable to take it
+	// back. Such a client may report Indeterminate whenever a connection was available, even if the trace shows no
+	// write.
 	hasConn := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.Open }) != nil
 	if v.HasSlack() && (hasConn || !v.Precedes(v.OpenUntil, call.Start)) {
 		return
@@ -104,8 +105,8 @@ func checkMaybeSent(v *check.View) {
 	v.FailAll(rule.NotSent, cancelIf(call.Cancelled), call.Called, "no byte of its request was sent")
 }
 
-// checkNoResend rejects an acquire frame if a request with the same owner, or for the same call, may already have been
-// sent.
+// checkNoResend verifies that the client never sends an acquire twice. A frame counts as a resend if an earlier request
+// with the same owner ID, or for the same call, may have reached the server.
 func checkNoResend(v *check.View) {
 	e, call := v.Event, v.Call
 	if v.ReusesID(e) {
@@ -127,12 +128,14 @@ func checkNoResend(v *check.View) {
 	}
 }
 
-// unwritten tracks calls that return before their request is known to be sent, and verifies that it is not sent
-// afterward. A late send is allowed if the outcome was in doubt or came from an unmatched reply, because the request
-// may be in a buffer that the client cannot clear.
+// unwritten verifies that the client does not send a request after telling the caller that it was not sent.
+//
+// A call makes no such promise if it reports an unknown outcome, or if it takes its result from a stray reply. Its
+// request may still be sent after it returns, because the client may be unable to remove the request from a buffer.
 type unwritten struct {
-	// acquires holds the acquires that returned before their request was written. Their owner IDs are unknown, so they
-	// are indexed by key and lease, which the simulator uses to distinguish a client's calls.
+	// acquires holds the acquire calls that returned before their request was written. An owner ID appears in the trace
+	// only when the request is written, so these calls are indexed by key and lease instead. The simulator tells a
+	// client's calls apart in the same way.
 	acquires facts.Table[returnedAcquire]
 	// withdrawn holds requests that are part of a pending write but were already reported to their callers as not sent.
 	withdrawn []withdrawal

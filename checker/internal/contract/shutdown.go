@@ -50,8 +50,8 @@ func checkNoDialAfterClose(v *check.View) {
 	}
 }
 
-// failShutDown reports a call or connection that outlived Close. left is the event that started the call or connection,
-// and what is the description for the report.
+// failShutDown reports a call or connection that is still open after Close returned. It takes the event that started
+// the call or connection, and a description of the problem.
 func failShutDown(v *check.View, left facts.EventRef, what string) {
 	v.Omit(rule.Closes, v.EventOf(&v.Shutdown.Call), left, "Close has returned, but %s", what)
 }

@@ -9,8 +9,8 @@ const (
 	forever trace.Time = 1 << 61
 )
 
-// A Moment is a point in time on each scale of a client's [Clock]. The zero Moment is in the distant past, so unset
-// values need no special handling.
+// A Moment is a point in time, expressed in each of the three time scales that a [Clock] keeps. The zero Moment is in
+// the distant past, so unset values need no special handling.
 type Moment struct {
 	Step      int64      `state:"neutral: an order that matters after the step is encoded"`
 	Reading   trace.Time `state:"unused: delays of a client"`
@@ -40,12 +40,14 @@ func (m Moment) Add(span trace.Time) Moment {
 //
 // The reading is the time on the client's clock. It determines whether a timer may have fired.
 //
-// Running time determines whether a timer must have fired. It excludes delays, in which the client wakes later than
-// requested because of a late timer, pause, preemption or clock jump. For example, if a client asks to wake in 5 ms but
-// is paused for 1 s, its reading advances by 1 s and its running time by 5 ms. The other 995 ms is a delay.
+// Running time determines whether a timer must have fired. It stops advancing whenever the client wakes later than it
+// asked to, whether because of a late timer, a pause, preemption or a clock jump. For example, if a client asks to wake
+// in 5 ms but is paused for 1 s, its reading advances by 1 s and its running time by 5 ms. The other 995 ms is called a
+// delay.
 //
-// Unblocked time determines whether a client with slack must have reacted to an input. It is the running time during
-// which no write was pending, because a single-threaded client can do nothing else while a write blocks.
+// Unblocked time determines whether the client has used up its slack, the time it is allowed for reacting to an input.
+// It is like running time, but also stops while a write is pending, because a single-threaded client can do nothing
+// else while a write blocks.
 type Clock struct {
 	Step    int64      `state:"neutral: only its order matters"` // the number of the client's current step
 	Reading trace.Time `state:"unused: delays of a client"`      // the time on the client's clock
@@ -96,14 +98,15 @@ func (c *Client) advance(reading trace.Time) (slept trace.Time) {
 	return slept
 }
 
-// sleptUntil returns the running time between now and the given reading. It excludes time spent preempted and any time
-// past the client's requested wakeup.
+// sleptUntil returns how much running time (see [Clock]) passes if the clock advances to the given reading. Time does
+// not count while the client is preempted or after it should have been woken.
 func (c *Clock) sleptUntil(reading trace.Time) trace.Time {
 	return max(0, min(reading, c.wake)-max(c.Highest, c.resumes))
 }
 
-// RecentDelay returns how long the client may have been held up between deciding on an action and the action appearing
-// in the trace as the current event. It returns 0 if the time since the last delay exceeds the slack.
+// RecentDelay returns how long the client was held up, for example by a pause, just before the current event. The
+// client may have decided on its current action that much earlier than the trace shows. The result is 0 once the client
+// has had time to catch up.
 func (c *Clock) RecentDelay() trace.Time {
 	if c.Running-c.delayedAt > c.slack {
 		return 0
@@ -114,9 +117,9 @@ func (c *Clock) RecentDelay() trace.Time {
 // Now returns the current moment.
 func (c *Clock) Now() Moment { return Moment{c.Step, c.Reading, c.Running, c.unblocked} }
 
-// timerStart returns the moment at which the client may have started timing the current dial, write or request. A
-// thread can start a timer and then be held up, or leave its bytes buffered behind a blocked write, so the reading is
-// backdated by any recent delays and blocked writes.
+// timerStart returns the earliest moment at which the client may have started its timer for the current dial, write or
+// request. This can be well before the operation appears in the trace: the thread may have been paused after starting
+// the timer, or the data may have been queued behind a blocked write.
 func (c *Clock) timerStart() Moment {
 	m := c.Now()
 	if c.HasSlack() {
@@ -133,22 +136,23 @@ func (c *Clock) at(reading trace.Time) Moment {
 	return Moment{Reading: reading, Running: c.Running + max(0, reading-c.Highest)}
 }
 
-// HasSlack reports whether the client is allowed time to react to an input, in which case its actions may also appear
-// in the trace late. A client without slack reacts within the same step.
+// HasSlack reports whether the client is allowed some time (its slack) to react to an input. The actions of such a
+// client may appear in the trace after a short delay. A client without slack reacts within the same simulator step.
 func (c *Clock) HasSlack() bool { return c.slack > 0 }
 
-// IsTimerDue reports whether one of the client's timers may fire in the current step. For clients with slack, it allows
-// for timer rounding by the runtime.
+// IsTimerDue reports whether one of the client's timers may fire in the current step. If the client has slack, a timer
+// counts as due slightly early, because the client's runtime may round timer durations.
 func (c *Clock) IsTimerDue() bool { return c.wake <= c.Highest+min(c.slack, Resolution) }
 
-// MayHavePassed reports whether a timer of duration span, started at m, may have fired. It compares clock readings. Use
-// it to check that the client did not act too early.
+// MayHavePassed reports whether a timer started at m with the given duration may have fired, according to the client's
+// clock. Use it to check that the client did not act too early.
 func (c *Clock) MayHavePassed(m Moment, span trace.Time) bool {
 	return c.Highest+Resolution > m.Reading+span
 }
 
-// HasPassed reports whether a timer of duration span, started at m, has definitely fired and the client has had time to
-// react. It compares running times. Use it to check that the client did not act too late.
+// HasPassed reports whether a timer started at m with the given duration has definitely fired and the client has had
+// time to react. Time during which the client was held up does not count. Use HasPassed to check that the client did
+// not act too late.
 func (c *Clock) HasPassed(m Moment, span trace.Time) bool {
 	return c.Running > m.Running+span+Resolution+c.slack
 }

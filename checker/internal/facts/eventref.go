@@ -75,8 +75,8 @@ func (m EventRef) String() string {
 	var what string
 	switch {
 	case m.Kind == trace.BytesReceived:
-		// A complete or malformed frame would have replaced the read in Client.Input, so this read delivered only part
-		// of a valid frame.
+		// If the bytes had completed a frame or been malformed, m would refer to that frame rather than to the raw read
+		// (see Client.Input). They must therefore be an incomplete but valid frame.
 		what = "the start of a valid frame"
 	case m.Frame == wire.OpNone:
 		what = "the malformed frame"

@@ -77,8 +77,8 @@ type Client struct {
 	words     []byte           `state:"report"` // backing storage for Conn.fatalWord
 	attempts  []attempt        `state:"report"` // recently closed or lost connections, oldest first
 
-	// Input is the last frame read in this step, or the read itself if it has not completed a frame. It is empty in
-	// steps without a read.
+	// Input is the last frame that the client received in this step. If the bytes received do not complete a frame,
+	// Input refers to the raw read instead. It is empty if nothing was received.
 	Input Input `state:"scratch"`
 
 	// BeginsStep is true for the first event of a step, which is when new timers may become due.
@@ -129,8 +129,8 @@ func MatchKeyOf(e *trace.Event) MatchKey {
 // ReleaseOf returns the match key for a release of e's key and token.
 func ReleaseOf(e *trace.Event) MatchKey { return MatchKey{ID: e.Token, Key: keyOf(e), Release: true} }
 
-// keyOf returns a number that identifies the lock key in e's frame. Workload keys map to their index, the leader check
-// key maps to trace.None (-1), and any other key hashes to -2 or less.
+// keyOf returns a number that identifies the lock key in e's frame. For a key that the workload uses, this is the key's
+// index. For a leader check, it is trace.None (-1). Any other key is hashed to a value of -2 or less.
 func keyOf(e *trace.Event) int32 {
 	if e.Key != trace.None || e.LeaderCheck {
 		return int32(e.Key)
@@ -155,8 +155,8 @@ type Call struct {
 	ChangedAt   Moment `state:"unused: slack"` // when the call entered its current stage
 	CancelledAt Moment `state:"unused: slack"`
 
-	// Conn, WireWait and ReplyDue describe the call's latest request: its connection (0 if nothing was written yet),
-	// the wait encoded in the frame, and when that wait expires.
+	// These fields describe the call's latest request. Conn is the connection it was written on, or 0 if nothing was
+	// written yet. WireWait is the wait time sent to the server, and ReplyDue is when that wait expires.
 	Conn     trace.ConnID
 	WireWait trace.Time
 	ReplyDue Moment
@@ -306,8 +306,8 @@ type Grant struct {
 // IsInUse reports whether a caller holds g and has not yet called Release.
 func (g Grant) IsInUse() bool { return g.Held && !g.ReleaseCalled }
 
-// An Input is the frame or read that the client is handling in the current step. If the client misbehaves, the input
-// determines which frame and rule the report cites.
+// An Input is the data that the client is handling in the current step: either a complete frame or part of one. If the
+// client misbehaves, the report cites this input and the rules for handling it.
 type Input struct {
 	EventRef
 	Rules    rule.Set // the rules that specify how to handle the frame
@@ -386,15 +386,16 @@ func (c *Client) keysWith(token uint64) (count int) {
 	return count
 }
 
-// IsShared reports whether call is a release that the client may have merged with another release of the same grant: a
-// second caller's, a cancelled one, or one the client started itself. These releases all produce identical frames, so
-// the trace does not show which request belongs to call.
+// IsShared reports whether the client may have merged this Release call with another release of the same grant. The
+// other release may come from a second caller, from a cancelled call, or from the client itself. All of them produce
+// identical frames, so the trace does not show which request belongs to which release.
 func (c *Client) IsShared(call *Call) bool {
 	return call.Release && (call.overlaps || c.GrantOf(call.MatchKey).Orphaned)
 }
 
-// MayHaveUnparsedReply reports whether call's reply may have arrived after a [Conn.BadFrame], in bytes that the trace
-// does not parse. A client can only see such a reply by violating rule fatal.
+// MayHaveUnparsedReply reports whether the call's reply may have arrived without appearing in the trace. The simulator
+// stops parsing a connection's input after a [Conn.BadFrame]. The client must stop there too (rule fatal), but a buggy
+// client may read on and find the reply.
 func (c *Client) MayHaveUnparsedReply(call *Call) bool {
 	conn := c.FindConn(call.Conn)
 	if call.Stage == Answered || conn == nil || conn.BadFrame.Kind == trace.Nothing {
@@ -409,8 +410,8 @@ func (c *Client) MayBeForged(call *Call) bool {
 	if call.forged || call.Release && c.GrantOf(call.MatchKey).Forged {
 		return true
 	}
-	// The trace does not show which reply a tainted call used, so assume the worst if there is any unmatched reply or
-	// any connection that carried a forgery.
+	// If the call is tainted, the trace does not show which reply it used. Assume that the reply may be forged if the
+	// client received any unmatched reply, or if any of its connections carried a forged one.
 	return call.Tainted && (len(c.unmatched) > 0 || First(c.Conns, func(conn *Conn) bool { return conn.forged }) != nil)
 }
 

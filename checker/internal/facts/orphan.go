@@ -10,16 +10,17 @@ type Orphan struct {
 	MatchKey // identifies the grant by key and token
 	Delivery EventRef
 
-	// Late is true if the grant answers a request whose caller already gave up. Otherwise the grant matches no request,
-	// or its call ignored it.
+	// Late is true if the grant arrived after its caller gave up. It is false if the grant matches no request, or if it
+	// arrived in time but the call did not return it.
 	Late bool
 	// Safe is true if the client must have read the grant and can tell that no caller holds it.
 	Safe bool
-	// Old is true if a caller already received an equal or higher token. Clients need not remember every token they
-	// hand out, so they may skip releasing an old grant unless its request is still pending.
+	// Old is true if a caller already received an equal or higher token. A client may remember only the highest token
+	// it handed out, in which case it cannot tell whether an old grant is in use. It is therefore required to release
+	// an old grant only if the matching request is still pending.
 	Old bool
-	// Matched is true if the grant answers a request, its token is unique, and the client must either read it or close
-	// the connection.
+	// Matched is true if the grant answers one of the client's requests, has a unique token, and arrived on a working
+	// connection. The client cannot overlook such a grant unless it closes the connection.
 	Matched bool
 }
 
@@ -45,8 +46,9 @@ func (c *Client) unclaimedGrant(e *trace.Event) (_ Orphan, ok bool) {
 		return Orphan{}, false
 	}
 
-	// Someone may be holding the grant if the client never requested it or has seen its token before. In a pool, each
-	// connection might recognize only the owner IDs it wrote itself.
+	// The client can be sure that nobody holds the grant only if it recognizes the owner ID as its own and has never
+	// seen the token before. A client with a pool may track owner IDs per connection, so the grant must also arrive on
+	// the connection that requested it.
 	owner, ownOwner := c.OwnerOf(e.Owner.N)
 	ownOwner = ownOwner && (owner.conn == e.Conn || c.MostConns == 1)
 	unheld := ownOwner && e.Key != trace.None && !c.WasDelivered(e.Token)
@@ -57,8 +59,8 @@ func (c *Client) unclaimedGrant(e *trace.Event) (_ Orphan, ok bool) {
 	}, true
 }
 
-// isCopyOfCallersGrant reports whether the client must recognize the unmatched grant in e as a duplicate of a caller's
-// grant.
+// isCopyOfCallersGrant reports whether e repeats a grant that was already delivered for a caller. It returns true only
+// if the client is in a position to recognize the duplicate.
 func (c *Client) isCopyOfCallersGrant(e *trace.Event) bool {
 	match := ReleaseOf(e)
 	if g := c.GrantOf(match); !g.Claimed || g.ReleaseCalled || g.Orphaned {
@@ -71,8 +73,9 @@ func (c *Client) isCopyOfCallersGrant(e *trace.Event) bool {
 	return !c.HasSlack() || First(c.Calls, mayBeUnread) == nil
 }
 
-// ignoredGrant returns an orphan if the call ending in e was delivered a grant but returned a different outcome. Only a
-// Declined outcome proves that the client read the grant.
+// ignoredGrant handles a call that returns without the lock even though its grant had arrived. It returns that grant as
+// an orphan. The orphan is marked Safe only if the outcome is Declined, because with any other outcome the client may
+// never have read the grant.
 func (c *Client) ignoredGrant(e *trace.Event) (_ Orphan, ok bool) {
 	call := c.Call
 	if call.Reply.Frame != wire.OpGranted {
@@ -89,8 +92,9 @@ func (c *Client) ignoredGrant(e *trace.Event) (_ Orphan, ok bool) {
 	}, true
 }
 
-// UnparsedGrants returns an upper bound on the grants hidden in the unparsed bytes of read e. The trace stops parsing
-// after a close or a fatal frame, but the client might keep going.
+// UnparsedGrants returns the maximum number of grants that the client may have received in e without the trace showing
+// them. The simulator stops parsing a connection's input after a close or a fatal frame, but the client might keep
+// reading.
 func (c *Client) UnparsedGrants(e *trace.Event) (count int) {
 	if !c.isUnparsed(e) {
 		return 0
@@ -114,8 +118,9 @@ func (c *Client) isUnparsed(e *trace.Event) bool {
 	return e.Kind == trace.ReplyRead && c.IsFatal(e) && !IsResult(e.Frame)
 }
 
-// recordUnparsed accounts for grants that the client may find in bytes the trace does not parse. If e leaves such
-// bytes, every grant issued to an unanswered acquire on e's connection is marked as an orphan.
+// recordUnparsed handles input that the simulator did not parse, such as bytes that follow a fatal frame. The client
+// may still find grants in those bytes and release them. To permit those releases, recordUnparsed marks every grant
+// that was on its way over this connection as an orphan.
 func (c *Client) recordUnparsed(e *trace.Event) {
 	if !c.isUnparsed(e) {
 		return

@@ -15,12 +15,13 @@ func (c *Client) Reset() {
 	c.CopyFrom(&Client{Clock: newClock(c.Traits.Slack), Health: Health{Since: Never}})
 }
 
-// Begin prepares the facts for checking e and reports whether any running time (see [Clock]) has passed since the
-// previous event. The event must concern this client: an input, an action, a call, a crash, a clock jump or an injected
-// fault.
+// Begin advances the client's clock to event e and looks up the call, connection and request that e refers to. It
+// reports whether any running time (see [Clock]) has passed since the previous event.
+//
+// The event must be one of this client's inputs, actions or calls, or a crash, clock jump or fault that affects it.
 func (c *Client) Begin(e *trace.Event) (timePassed bool) {
-	// For a clock jump, e.Local is the reading after the jump. Advance to the reading before it, which a client that
-	// was starting up may have observed without producing an event.
+	// If e is a clock jump, subtract the jump to get the time just before it. That time must be recorded because the
+	// client may have seen it: a client that is starting up can read its clock without producing an event.
 	slept := c.advance(e.Local - e.Jump)
 	if c.Health.Since.Step == Never.Step && !c.Health.faulty && c.Server.Leader() != trace.None {
 		c.recordHealed(e, slept)
@@ -73,9 +74,11 @@ func (c *Client) answeredBy(e *trace.Event) *Request {
 	return nil
 }
 
-// recordHealed records the start of a healthy period, where e is the client's first event in that period and slept is
-// the running time since its previous event. The start is known only in simulator time, so the conversion allows for a
-// slow client clock.
+// recordHealed records when the leader became reachable again. It is called with the client's first event after that
+// point, and with the running time since the client's previous event.
+//
+// The elapsed time is known only on the simulator's clock. To avoid overestimating it on the client's clock,
+// recordHealed assumes that the client's clock runs as slowly as the drift limit allows.
 func (c *Client) recordHealed(e *trace.Event, slept trace.Time) {
 	passed := e.At - c.Health.changedAt
 	passed -= passed / 1_000_000 * trace.Time(c.ClientPPM)
@@ -177,7 +180,7 @@ func (c *Client) recordOnConn(e *trace.Event, conn *Conn) {
 	case trace.FaultInjected:
 		conn.Torn = conn.Torn || c.Tears(e)
 	case trace.BytesReceived:
-		c.Input = Input{EventRef: RefTo(e), Rules: rule.Fatal.Set()} // Rule fatal defines which bytes are valid.
+		c.Input = Input{EventRef: RefTo(e), Rules: rule.Fatal.Set()} // The "fatal" rule defines valid input.
 		c.recordUnparsed(e)
 		conn.unparsed += len(e.Data)
 	case trace.ReplyRead:
@@ -271,8 +274,8 @@ func (c *Client) recordCancel(e *trace.Event, call *Call) {
 	}
 }
 
-// recordReturn removes the call that returns in e and updates its grant. If no other call is waiting for its request,
-// the request is marked as abandoned.
+// recordReturn removes a call that has just returned and updates the record of its grant. If the call leaves behind an
+// unanswered request that no other call is waiting for, the request is marked as abandoned.
 func (c *Client) recordReturn(e *trace.Event) {
 	if e.Op == trace.CloseOp {
 		c.Shutdown.Returned, c.Shutdown.ReturnedAt = true, c.Now()
@@ -337,8 +340,8 @@ func (c *Client) recordRequest(e *trace.Event, conn *Conn) {
 
 	switch {
 	case req.IsLeaderCheck():
-		// If a node forged a grant with the leader check's token, releasing that grant produces the same frame as a
-		// leader check. The trace cannot distinguish the two requests or their replies, so stop checking the
+		// A leader check is a release of a special token. If a faulty node forged a grant with that token, this frame
+		// could be either a leader check or a real release. The trace cannot tell them apart, so stop checking the
 		// connection.
 		if c.WasDelivered(wire03.LeaderCheckToken) {
 			c.taintConn(conn.ID)
@@ -360,8 +363,8 @@ func (c *Client) recordRequest(e *trace.Event, conn *Conn) {
 	conn.Used = true
 }
 
-// recordReleaseWritten attaches req to every open Release call for its grant, because the frame does not identify the
-// caller.
+// recordReleaseWritten records a release request. The frame does not identify its caller, so the request is attached to
+// every open Release call for the same grant.
 func (c *Client) recordReleaseWritten(req *Request) {
 	g := c.grants.Find(req.MatchKey)
 	if g == nil {
@@ -573,7 +576,7 @@ func (c *Client) replyRules(e *trace.Event, req *Request) rule.Set {
 }
 
 // MostSpecific chooses which rule to report when one mistake violates several. For example, ignoring a "busy" reply
-// violates both rule match and rule busy, and is reported under busy.
+// violates both the general "match" rule and the more specific "busy" rule, so the latter is reported.
 func MostSpecific(rules rule.Set) rule.Invariant {
 	for _, i := range [...]rule.Invariant{rule.RegisterFirst, rule.Busy, rule.Values, rule.NoFIFO} {
 		if rules.Has(i) {
@@ -586,13 +589,13 @@ func MostSpecific(rules rule.Set) rule.Invariant {
 	return rule.Match
 }
 
-// isSending reports whether the client may still be inside the function that writes req. A client that registers its
-// waiter only after that function returns would miss a reply arriving now.
+// isSending reports whether the client may still be inside the function that writes req. If so, a reply that arrives
+// now would be lost by a buggy client that starts listening for the reply only after the write returns.
 func (c *Client) isSending(req *Request) bool {
 	if c.Traits.Sockets {
-		// In a real process, the system call returns as soon as the socket buffers the bytes, regardless of when the
-		// simulated write ends. The process can still be in the call only if a thread is preempted and no running time
-		// has passed since the write.
+		// In a real process, the write system call returns as soon as the socket buffers the bytes, even if the
+		// simulated write is still pending. The client can therefore still be sending only if a thread was preempted
+		// right at the write and has not yet resumed.
 		return c.Highest < c.resumes && req.WrittenAt.Running == c.Running
 	}
 	return !req.Sent

@@ -25,7 +25,7 @@ type attempt struct {
 	cutWrite bool // the last write was pending, short, or ended partway through a frame
 }
 
-// A fate describes a connection attempt's target, progress and ending. Reports group attempts with the same fate.
+// A fate summarizes which node a dial went to, how far it got and how it ended. Reports group attempts by this summary.
 type fate struct {
 	node    int16
 	reached milestone
@@ -150,8 +150,8 @@ func (c *Client) DescribeDials(e *trace.Event) []string {
 	heading += fmt.Sprintf("; client %d's connections since %s s:", c.Index, trace.Seconds(since))
 	lines := append([]string{heading}, c.describeAttempts(attempts)...)
 
-	// The client may have permanently given up on the current leader, or on all nodes, before the reported period.
-	// Include the older connections that could have caused it to give up.
+	// An earlier failure may have made the client stop dialing the leader, or stop dialing altogether. To help the
+	// reader spot this, also list the older connections most likely to be responsible.
 	toLeader := func(t attempt) bool { return t.node == leader }
 	earlier := []*attempt{c.latestAttempt(func(t attempt) bool { return t.code != "" })}
 	switch {
@@ -204,7 +204,7 @@ func (c *Client) attemptsSince(since trace.Time, e *trace.Event) []attempt {
 	return attempts
 }
 
-// describeAttempts groups attempts by fate and returns one line per group, sorted by node.
+// describeAttempts groups attempts that ended the same way and returns one line per group, sorted by node.
 func (c *Client) describeAttempts(attempts []attempt) (lines []string) {
 	type group struct {
 		fate
@@ -252,9 +252,11 @@ func nodeText(node int16) string {
 // ConnText returns a connection's name as it appears in traces.
 func ConnText(id trace.ConnID) string { return "connection " + trace.NumberText(uint64(id)) }
 
-// DescribeClose returns a report line giving the ages of the connection closed by e and of its oldest unanswered
-// request, for comparison with the client's timeouts. It also returns the event that wrote that request, if any. Both
-// results are nil unless e, the current event, closes a connection.
+// DescribeClose helps the reader work out which timeout made the client close a connection. It returns a report line
+// stating how long ago the connection was dialed and how long its oldest unanswered request has waited. It also returns
+// the event that wrote that request, if any.
+//
+// e must be the current event. If it does not close a connection, both results are nil.
 func (c *Client) DescribeClose(e *trace.Event) (lines []string, request *trace.Event) {
 	if e.Kind != trace.ConnClosed || c.Conn == nil {
 		return nil, nil
@@ -279,9 +281,9 @@ func (c *Client) DescribeSplit(e *trace.Event) []string {
 		"bytes by step %d", conn.accepted-e.Offset, conn.acceptedIn)}
 }
 
-// DescribeCutOff returns report lines about the last connections that went down partway through a frame or write,
-// because bytes left over from them could corrupt a later handshake. It returns nil unless connection id is in its
-// handshake.
+// DescribeCutOff helps explain a failed handshake. If an earlier connection went down partway through a frame or write,
+// a buggy client may have carried the leftover bytes over to the new connection. DescribeCutOff returns report lines
+// about the most recent such connections. It returns nil unless the given connection is in its handshake.
 func (c *Client) DescribeCutOff(id trace.ConnID) (lines []string) {
 	if conn := c.FindConn(id); conn == nil || !conn.Open || conn.Greeted {
 		return nil

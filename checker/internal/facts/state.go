@@ -23,9 +23,11 @@ func (c *Client) CopyFrom(src *Client) {
 	c.words = append(old.words[:0], src.words...)
 }
 
-// An Encoder builds a canonical encoding of a client's facts and check state between steps. The model checker merges
-// states with equal encodings. Only running time is encoded, because model-checked clients have no slack and never wake
-// late.
+// An Encoder serializes the checker's state for one client, so that the model checker can recognize states it has
+// already visited. Use it only between steps.
+//
+// Of the three time scales in a [Clock], only running time is encoded. The other two add no information, because
+// clients in the model checker react instantly and never wake late.
 type Encoder struct {
 	*Client
 	Dst []byte
@@ -117,8 +119,8 @@ func (e *Encoder) Moment(m Moment) {
 	e.Dst = binary.AppendVarint(e.Dst, int64(e.present-m.Running))
 }
 
-// Timer encodes the time remaining on a timer of duration span started at m. The value stays at zero once the timer
-// expires, so states that differ only in how long ago it expired can be merged.
+// Timer encodes the time remaining on a timer started at m with the given duration. All expired timers are encoded as
+// zero, so that the model checker can merge states that differ only in how long ago a timer expired.
 func (e *Encoder) Timer(m Moment, span trace.Time) {
 	e.Uints(uint64(max(0, m.Running+span+2*Resolution-e.present)))
 }

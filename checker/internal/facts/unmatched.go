@@ -8,9 +8,10 @@ import (
 
 // An unmatchedReply is a reply that matched no written request when it arrived.
 //
-// A client with slack may still match it to a request that is registered but not yet written. The checker would then
-// expect the connection to close, while the client sees nothing wrong. To avoid a false alarm, the connection is
-// tainted as soon as the trace reveals such a match, or immediately if a match would leave no evidence.
+// Such a reply normally requires the client to close the connection. However, an asynchronous client may match it to a
+// request that is queued but not yet written, and so see nothing wrong. To avoid a false alarm, the checker stops
+// checking (taints) the connection as soon as the trace reveals such a match. If the match would not be visible in the
+// trace, the connection is tainted right away.
 type unmatchedReply struct {
 	MatchKey
 	reply EventRef
@@ -24,8 +25,9 @@ func (c *Client) recordUnmatched(e *trace.Event) {
 	match := MatchKeyOf(e)
 	c.unmatched = append(c.unmatched, unmatchedReply{MatchKey: match, reply: RefTo(e)})
 
-	// The client may mistake this reply for the result of a background release it has not written yet. It would then
-	// skip the write, and since no caller is waiting, the trace would show no sign of the match.
+	// The client may mistake this reply for the result of a background release that it has not written yet, and skip
+	// the write. No caller is waiting for that result, so the trace would never reveal the mix-up. Stop checking the
+	// connection now.
 	g := c.GrantOf(match)
 	if match.Release && (g.Orphaned || g.ReleaseCalled && !g.Released && !g.NotFound) {
 		c.taintConn(e.Conn)

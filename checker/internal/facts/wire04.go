@@ -6,9 +6,10 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file handles the differences in wire 0.4, where replies are matched to requests by ID and do not include the
-// key. Wire 0.4 also has three error replies, which fail a single request and leave the connection open: "moved" and
-// "error" mean the request was not executed, and "indeterminate" means the server does not know.
+// This file handles version 0.4 of the wire protocol, in which replies are matched to requests by ID and do not include
+// the key. This version also has three error replies that fail a single request and leave the connection open. The
+// "moved" and "error" replies mean that the request was not executed. The "indeterminate" reply means that it may have
+// been.
 
 // isByID reports whether the frame in e is matched by request ID rather than by MatchKey.
 func isByID(e *trace.Event) bool { return e.ID != 0 }
@@ -58,8 +59,8 @@ func (call *Call) wasRejected() bool {
 	return call.Reply.Frame == wire.OpMoved || call.Reply.Frame == wire.OpError
 }
 
-// RejectionsInARow returns how many consecutive times call was rejected and retried without a pause, assuming it is
-// retried now.
+// RejectionsInARow returns how many times in a row the client has retried the call immediately after a rejection. Call
+// it when a request is being written; the count includes that request.
 func (c *Client) RejectionsInARow(call *Call) uint8 {
 	if !call.wasRejected() || c.Highest > call.ChangedAt.Reading {
 		return 0

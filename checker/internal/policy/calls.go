@@ -21,8 +21,8 @@ func checkCallLimits(v View) {
 	}
 }
 
-// passedLimit returns the description and duration of a time limit that call has exceeded, measured from the start of
-// the call. The description is empty if call is within its limits.
+// passedLimit checks whether the call has exceeded one of its time limits. If so, it returns a description of the limit
+// and its length, measured from the start of the call. Otherwise the description is empty.
 func passedLimit(v View, call *facts.Call) (what string, limit trace.Time) {
 	if !v.HasPassed(call.Start, min(v.Grace, v.ConnectTimeout)) {
 		return "", 0 // Fast path: not even the shortest limit has passed.
@@ -39,8 +39,8 @@ func passedLimit(v View, call *facts.Call) (what string, limit trace.Time) {
 	case call.Stage == facts.Awaiting && v.HasPassed(call.ReplyDue, grace):
 		return "its limit for the reply", call.ReplyDue.Reading + grace - call.Start.Reading
 	default:
-		// Time spent finding a connection is deducted from the wait sent to the server. The remainder is rounded up to
-		// whole seconds, with a minimum of one, so allow an extra second.
+		// The core sends the server whatever is left of the caller's wait after finding a connection. It rounds that
+		// value up to whole seconds and never sends 0, so the call can take up to one second longer.
 		what, limit = "its limit for the whole wait", search+trace.Second+grace
 		if call.Stage == facts.Writing {
 			limit += v.ReplyStallMax
@@ -74,8 +74,9 @@ func mayHaveTimedOut(v View, call *facts.Call) bool {
 	if v.MayHavePassed(call.Deadline, 0) || v.MayHavePassed(call.ReplyDue, v.Grace) {
 		return true
 	}
-	// A release that joined an earlier one inherits its time limit, which the trace does not show. Accept a timeout
-	// whenever one is possible: when a timer fires, or when a pending write completes.
+	// When two releases are merged, the later one inherits the time limit of the earlier one. The trace does not show
+	// that limit, so accept a timeout at any point where the core could report one: when a timer fires or a write
+	// completes.
 	if v.IsShared(call) && (v.IsTimerDue() || v.WroteAt.Step == v.Step) {
 		return true
 	}
@@ -83,16 +84,16 @@ func mayHaveTimedOut(v View, call *facts.Call) bool {
 	return searches && v.MayHavePassed(call.Start, searchLimit(v, call, call.Wait))
 }
 
-// checkWait verifies that an acquire frame carries the caller's remaining wait, rounded up to whole seconds. If the
-// reply could then miss the caller's deadline, the wait must instead be the largest number of seconds that ends a grace
-// period before the deadline. The wait is never 0.
+// checkWait verifies the wait time in an acquire frame. Normally this is the caller's remaining wait, rounded up to
+// whole seconds. If the caller has a deadline, the wait is capped so that it ends at least one grace period before the
+// deadline, leaving time for the reply to arrive. In either case, the wait is at least one second.
 func checkWait(v View) {
 	e, call := v.Event, v.Call
 	if e.Frame != wire.OpAcquire || call == nil || call.Tainted {
 		return
 	}
-	// After a backward clock jump, the core uses the highest reading it has seen as the current time. That may differ
-	// from the highest reading in the trace, so the expected wait is unknown.
+	// After the clock jumps backward, the core keeps using the latest time it saw until the clock catches up. The trace
+	// does not show exactly what time that was, so the expected wait cannot be computed.
 	if v.Reading < v.Highest {
 		return
 	}

@@ -30,8 +30,8 @@ type reservation struct {
 	until facts.Moment // when the core may consider the lease expired
 }
 
-// mayBeFull reports whether the core may reject call for lack of capacity. The core can do so only in the step in which
-// the call starts.
+// mayBeFull reports whether the core may reject the given call for lack of capacity. Such a rejection must be
+// immediate, so the result is false for calls that started in an earlier step.
 func (k *capacity) mayBeFull(call *facts.Call) bool { return k.full == call.Op }
 
 func (k *capacity) observe(v View) {
@@ -60,8 +60,8 @@ func (k *capacity) observe(v View) {
 
 func (k *capacity) endStep() { k.full = 0 }
 
-// isOver reports whether one more call of the given kind (release or acquire) may exceed limit. The load consists of
-// open calls plus unanswered requests whose callers gave up.
+// isOver reports whether one more call could put the core over the given limit. It counts releases if release is true,
+// and acquires otherwise. The count includes both open calls and unanswered requests whose callers gave up.
 func isOver(v View, release bool, limit int) bool {
 	if len(v.Calls)+len(v.Requests) < limit {
 		return false // Fast path: both kinds combined are under the limit.
@@ -81,16 +81,17 @@ func isOver(v View, release bool, limit int) bool {
 	return load >= limit
 }
 
-// add reserves release capacity for the grant being delivered to a caller. A grant counts toward MaxHeld until its
-// release completes. If the new grant exceeds MaxHeld, the core may evict any reservation, so add discards them all.
+// add records that the core reserved capacity to release the grant it just received. The core keeps at most MaxHeld
+// reservations, each until its release completes. Beyond that limit, the core may evict any of them. The trace does not
+// show which one, so add then forgets them all.
 func (r *reservations) add(v View) {
 	r.held++
 	if isOver(v, true, v.MaxHeld-r.held+1) {
 		r.grants = r.grants[:0]
 		return
 	}
-	// Measure the lease from the clock reading at the write rather than the highest reading so far. If the clock jumped
-	// backward, the core may never have seen the highest reading.
+	// Measure the lease from the time the clock showed when the request was written. Using v.Highest could make the
+	// reservation last too long, because the clock may have jumped backward before the core saw that value.
 	until := v.Request.WrittenAt.Add(v.Request.Lease)
 	r.grants = append(r.grants, reservation{facts.ReleaseOf(v.Event), until})
 }

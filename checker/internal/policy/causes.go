@@ -10,8 +10,7 @@ import (
 	"ticketing/model/wire03"
 )
 
-// This file checks that the core fails a call or closes its connection only when the trace shows a valid cause (rule
-// causes).
+// This file checks that the core never fails a call or closes its connection without a valid reason (rule causes).
 
 // checkFailure verifies that a failed call had a valid reason to fail, and that the core reported the cause accurately.
 func checkFailure(v View, k *Checks) {
@@ -94,9 +93,9 @@ func (k *refusals) endStep() { k.cleared = 0 }
 
 func (k *refusals) encode(e *facts.Encoder) { e.Uints(uint64(k.nodes)) }
 
-// closeCause remembers, for one step, that the core had a reason to close its connection. The reason may no longer be
-// visible when the close appears in the trace: the missing reply may arrive in the same step, or the cancelled call may
-// return first.
+// closeCause remembers, until the end of the step, that the core had a reason to close its connection. This is needed
+// because the reason can disappear before the close shows up in the trace. For example, an overdue reply may arrive in
+// the same step, or a cancelled call may return first.
 type closeCause struct {
 	conn     trace.ConnID // the connection the core may close, or 0
 	byCaller bool         // the reason is a caller's cancellation or deadline

@@ -6,8 +6,9 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks a connection's time limits for dials and writes (rule deadline), replies (rule overdue) and silence
-// (rule heartbeat). The first leader check counts as part of the dial.
+// This file checks that the core times out slow dials and writes (rule deadline) and missing replies (rule overdue),
+// and that it probes a silent connection (rule heartbeat). A dial is not considered complete until the node answers the
+// first leader check.
 
 // checkConnLimits reports a connection that the core should have closed or probed by now.
 func checkConnLimits(v View) {
@@ -57,7 +58,8 @@ func checkReplyLimits(v View, conn *facts.Conn) {
 }
 
 // checkHeartbeat requires the core to send a leader check if conn stays silent for a heartbeat interval while an
-// acquire is waiting. Releases are ignored because they become overdue sooner than that.
+// acquire is waiting. Pending releases need no heartbeat, because their replies become overdue before the interval
+// ends.
 func checkHeartbeat(v View, conn *facts.Conn) {
 	silence := v.Heartbeat + v.Grace
 	if !v.HasPassed(conn.HeardAt, silence) || !isIdle(v, conn) {
@@ -70,8 +72,8 @@ func checkHeartbeat(v View, conn *facts.Conn) {
 	}
 }
 
-// failKept reports that the core kept a connection open past a time limit. start is the event that began the dial,
-// write or request, and what is its description for the report.
+// failKept reports that the core kept a connection open after a dial, write or request exceeded its time limit. It
+// takes the event that started the operation and a description of the operation for the report.
 func failKept(v View, i rule.Invariant, start *facts.EventRef, what string, limit trace.Time) {
 	v.Omit(i, v.EventOf(start), facts.RefOfKind(trace.DialStarted),
 		"%s took longer than %s, but the core did not close the connection", what, trace.Span(limit))
@@ -95,8 +97,9 @@ func mayMissReply(v View, conn *facts.Conn) bool {
 	}) != nil
 }
 
-// noteLimitKept marks rule overdue or heartbeat as exercised when the core reacts to a time limit by closing the
-// connection or sending a leader check. checkConnLimits cannot do this because it sees only the limits the core missed.
+// noteLimitKept records coverage when the core reacts correctly to a time limit. Closing the connection after a missing
+// reply exercises the "overdue" rule, and probing a silent connection exercises the "heartbeat" rule. This is separate
+// from checkConnLimits, which notices a time limit only when the core fails to react.
 func noteLimitKept(v View) {
 	conn := v.Conn
 	switch {

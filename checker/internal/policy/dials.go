@@ -13,9 +13,10 @@ import (
 
 // This file checks where the core dials (rules one-hint and proven) and when (rule pacing).
 
-// hint verifies that the core's next dial follows the leader hint from a "moved" or "notice" frame. If a later frame
-// revokes the hint on a connection that has served requests, the core should redial the same node, so dialing the
-// hinted node is then a violation.
+// hint verifies that when a "moved" or "notice" frame names a leader, the core dials that leader next.
+//
+// A node can revoke its hint, for example by reporting that there is no leader. If that node has already served
+// requests, the core should reconnect to it, and following the revoked hint is a violation.
 type hint struct {
 	given, revoked bool
 	node           int16
@@ -154,11 +155,11 @@ func (k *backoff) encode(e *facts.Encoder) { e.Timer(k.until, 0) }
 // dialBurst is the number of dials allowed in excess of the steady rate while a backoff is still growing.
 const dialBurst = 64
 
-// pace verifies that, while no node is serving the core, the interval between dials grows to at least the lowest
-// backoff cap.
+// pace verifies that the core slows down its dials when they keep failing. After an initial burst, the interval between
+// dials must reach at least the smallest of the configured backoff caps, allowing for jitter.
 //
-// It implements a token bucket as a single timestamp: paidBy is when all dials so far would have finished at the
-// allowed rate. The core is dialing too fast if paidBy gets too far ahead of the clock.
+// The check works like a rate limiter. Each dial moves the paidBy timestamp forward by one interval. If paidBy gets
+// more than dialBurst intervals ahead of the clock, the core is dialing too fast.
 type pace struct {
 	paidBy trace.Time `state:"unused: dozens of dials"`
 }
@@ -170,8 +171,8 @@ func (k *pace) observe(v View, cause *closeCause) {
 	case v.GoesDown(e) && (v.Conn.Admitted && !v.Conn.Used || isLeftByCaller(v, cause)):
 		k.paidBy = 0 // The node was not at fault, so no backoff is required.
 	case e.Kind == trace.DialStarted && !v.Shutdown.Called && v.Reading == v.Highest:
-		// Dials are not counted during Close, which keeps backoffs at their minimum, or after a backward clock jump,
-		// when the bucket does not refill until the clock catches up.
+		// The condition above excludes two cases. During Close, the core deliberately uses its shortest backoff. After
+		// a backward clock jump, v.Highest stands still for a while, so even well-spaced dials would look like a burst.
 		least, _ := capsOf(v.Options)
 		every := max(shortest(v, least), v.DialSpacing)
 		k.paidBy = max(k.paidBy, v.Highest) + every
@@ -223,8 +224,8 @@ func encodeDials(e *facts.Encoder, o *demux.Options) {
 	}
 }
 
-// search limits the number of consecutive connections to other nodes while the leader is reachable. The limit allows
-// one connection per address, one for each address's hint, and a few for nodes that worked earlier.
+// search verifies that the core finds a reachable leader within a limited number of connections. The limit lets the
+// core try every address, follow one wrong hint from each, and retry a few nodes that worked earlier.
 type search struct {
 	attempts int
 	since    facts.Moment // the start of the healthy period

@@ -9,8 +9,8 @@ import (
 )
 
 // This file checks Close (rule shut-down). Close fails all acquires immediately and then drains for up to CloseGrace.
-// While draining, the core finishes its outstanding releases and waits for replies to sent acquires, since any grants
-// among them must be released too.
+// While draining, the core finishes its outstanding releases. It also waits for replies to acquires it already sent,
+// because the server may still grant those locks and the core must then release them.
 
 // hasStopped reports whether Close has returned or its drain period may have expired.
 func hasStopped(v View) bool {
@@ -18,14 +18,15 @@ func hasStopped(v View) bool {
 	return s.Called && (s.Returned || v.MayHavePassed(s.CalledAt, v.CloseGrace))
 }
 
-// isEndedByClose reports whether Close justifies failing call. A release that started before Close must continue until
-// draining ends.
+// isEndedByClose reports whether the core may fail the given call because the client is closing. Acquires may fail
+// right away, but a release that started before Close must keep running until Close returns or its grace period
+// expires.
 func isEndedByClose(v View, call *facts.Call) bool {
 	return v.Shutdown.Called && (!call.Release || call.Start.Running >= v.Shutdown.CalledAt.Running || hasStopped(v))
 }
 
-// closeStall returns how long Close waits for an unresponsive node. It duplicates Options.CloseStall so that a bug in
-// that method is caught.
+// closeStall returns how long Close waits for an unresponsive node. It deliberately does not call Options.CloseStall,
+// so that the checker can catch a bug in that method.
 func closeStall(v View) trace.Time { return v.CloseGrace / 3 }
 
 // silentSince returns when Close began waiting for the next reply on conn.
@@ -50,8 +51,8 @@ func requestToDrain(v View) *facts.Request {
 	})
 }
 
-// checkDrained runs when the core stops draining. It reports a violation if there is still time left and a request is
-// unanswered or an orphan is unreleased.
+// checkDrained verifies that Close did not give up too early. Until its grace period expires, Close must keep waiting
+// for unanswered requests and unreleased orphans.
 func checkDrained(v View, l *lane) {
 	if hasStopped(v) {
 		return
@@ -129,8 +130,9 @@ func (k *drain) checkTimers(v View) {
 	}
 }
 
-// checkEnded reports anything still open after draining should have finished. Close itself may block until the
-// transport has torn down every connection. conn is the current connection, or nil.
+// checkEnded runs once Close should have finished its work, and reports any call or connection that is still open.
+// Close itself need not return until the transport has torn down every connection. conn is the current connection, or
+// nil.
 func (k *drain) checkEnded(v View, conn *facts.Conn) {
 	fail := func(left facts.EventRef, what string) {
 		over := "Close's grace period of " + trace.Span(v.CloseGrace) + " has expired"

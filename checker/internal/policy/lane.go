@@ -10,12 +10,13 @@ import (
 	"ticketing/model/trace"
 )
 
-// lane checks the core's queue of orphan releases (rules lane-end and order). The core must write each release
-// immediately, ahead of other requests, and resend it on every new connection until it is answered or LaneTimeout
-// passes. A full lane drops the newest orphan.
+// lane checks the release lane, the core's queue of orphaned grants to release (rules lane-end and order). The core
+// must write each release immediately, ahead of other requests. It must resend the release on every new connection
+// until a reply arrives or LaneTimeout passes. A full lane drops the newest orphan.
 //
-// If an orphan could be a lock in use, the core decides whether to queue it based on state that the trace does not show
-// (rule held-grant). Releasing such an orphan is optional, but it may occupy a lane entry.
+// The core does not queue a grant that it thinks a caller may hold (rule held-grant). The trace does not always show
+// what the core decided. When in doubt, the checker does not require the release, but assumes that it takes up space in
+// the lane.
 type lane struct {
 	orphans []orphan
 }
@@ -86,9 +87,9 @@ func (k *lane) add(v View, arrived *facts.Orphan) {
 		}
 		return
 	}
-	// Within a step, the trace lists all frames before any call outcomes. A grant that its call ignored is therefore
-	// recognized as an orphan after grants that arrived later, even though it may have beaten them to the last lane
-	// entry.
+	// The lane is full, and it is unclear which orphan the core dropped. This grant was identified as an orphan only
+	// when its call returned, and the trace lists returns after all frames of the same step. The core may therefore
+	// have queued it ahead of the other orphans from this step, so make their releases optional.
 	if len(k.orphans) >= v.MaxLane && v.Event.Kind == trace.OutcomeReached {
 		k.exemptNewest(v)
 	}
@@ -124,8 +125,8 @@ func (k *lane) checkWrite(v View) {
 	}
 }
 
-// check reports an orphan whose release is unwritten even though the connection is idle. It then discards orphans that
-// have definitely left the lane.
+// check reports a violation if the connection is idle but the core has not written a queued release. It then stops
+// tracking orphans that are definitely no longer in the core's queue.
 func (k *lane) check(v View) {
 	if len(k.orphans) == 0 {
 		return
@@ -135,8 +136,8 @@ func (k *lane) check(v View) {
 		k.omit(v, o, "the core did not release it")
 	}
 
-	// After a backward clock jump, the core uses the highest reading it has seen as the current time. That may be lower
-	// than the highest reading in the trace, so the core may not consider an orphan expired yet.
+	// After the clock jumps backward, the core's idea of the current time may lag behind the checker's. An orphan that
+	// looks expired here may then still be in the core's queue, so do not expire any until the clock catches up.
 	behind := v.Reading < v.Highest
 	k.orphans = slices.DeleteFunc(k.orphans, func(o orphan) bool {
 		pending := func(req *facts.Request) bool { return req.MatchKey == o.MatchKey }

@@ -9,15 +9,16 @@ import (
 // This file checks callers' releases. Concurrent releases of the same grant must share one request (rule one-release),
 // and the result must report how many times that request was sent (rule resent-n).
 
-// hasJoined reports whether call is a release that definitely shares its request with any other open releases of its
-// grant. Sharing is not guaranteed if the release lane may have its own request, or if the core may reject the call
-// because it is full or closed.
+// hasJoined reports whether the core must merge this call with any concurrent Release calls for the same grant. Merging
+// is not guaranteed if the core may already be releasing the grant as an orphan. Nor is it guaranteed if the core is
+// full or closed, since the call may then be rejected.
 func hasJoined(v View, call *facts.Call, r *capacity) bool {
 	return call.Release && !v.GrantOf(call.MatchKey).Orphaned && !r.mayBeFull(call) && !v.Shutdown.Called
 }
 
-// checkJoined verifies that a repeated release does not report NotSent if the request it joined was sent. Package
-// contract cannot check this, because other clients may send a separate request for each call.
+// checkJoined checks a Release call that was merged with another release of the same grant. If their shared request was
+// sent, the call must not report NotSent. This is a policy check because the contract does not require clients to merge
+// releases.
 func checkJoined(v View, r *capacity) {
 	call := v.Call
 	if !call.Repeated || !hasJoined(v, call, r) {
@@ -30,8 +31,8 @@ func checkJoined(v View, r *capacity) {
 	}
 }
 
-// checkAttempts verifies the number of attempts the core reports for a release. It skips shared releases, whose count
-// may include attempts made before the call began.
+// checkAttempts verifies the number of attempts the core reports for a release. It skips calls that may have been
+// merged with an earlier release, because their count can include attempts made before the call began.
 func checkAttempts(v View) {
 	e, call := v.Event, v.Call
 	if !call.Release || e.Attempts == 0 || call.Tainted || v.IsShared(call) {

@@ -6,9 +6,9 @@ import (
 	"ticketing/model/trace"
 )
 
-// unreleased verifies that Close returns an error if and only if it abandoned an outstanding release (rule shut-down).
-// A release counts as abandoned if it failed or was in the release lane after Close was called, and no later release of
-// the same grant was answered.
+// unreleased verifies that Close returns an error if and only if it gave up on a release (rule shut-down). This covers
+// both Release calls that fail during Close and background releases that never get a reply. Neither counts if a later
+// release of the same grant is answered.
 type unreleased struct {
 	// grants holds the grants that Close may have left unreleased. The value is true if Close was definitely required
 	// to release the grant.
@@ -49,8 +49,8 @@ func (k *unreleased) observe(v View, l *lane) {
 	}
 }
 
-// followLane records the orphans whose releases are unanswered. It must run before lane.check, which discards orphans
-// that have left the lane.
+// followLane records the orphaned grants that the core has not finished releasing during Close. It must run before
+// lane.check, which discards expired orphans.
 func (k *unreleased) followLane(v View, l *lane) {
 	if !v.Shutdown.Called {
 		return

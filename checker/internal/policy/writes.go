@@ -10,8 +10,9 @@ import (
 // This file checks that the core writes each request as soon as it can (rule order), but not before the node has
 // answered a leader check (rule handshake).
 
-// isIdle reports whether the core can write a request to conn now. conn may be nil. The core holds requests back while
-// it is unsure that the node is the leader, which the trace shows as a leader check in flight.
+// isIdle reports whether the core can write a request to conn now. It returns false if conn is nil. It also returns
+// false while a leader check is in flight, because the core holds requests back until it knows that the node is the
+// leader.
 func isIdle(v View, conn *facts.Conn) bool {
 	return mustRead(v, conn) && conn.Challenged && !conn.Writing && !conn.Torn && !v.IsChecking(conn)
 }

@@ -7,8 +7,8 @@ import (
 	"ticketing/client/demux"
 )
 
-// NewReleasingGrants is like [demux.New], but the core releases every grant as soon as it hands it to the caller. The
-// core cannot be copied, so it is not suitable for the model checker.
+// NewReleasingGrants is like [demux.New], but returns a deliberately faulty core that releases each grant as soon as
+// the caller receives it. This core cannot be copied, so it is not suitable for the model checker.
 func NewReleasingGrants(o demux.Options) (demux.Core, error) {
 	machine, err := demux.New(o)
 	return &releasing{Core: machine, keys: map[demux.OpID]string{}, lastOwn: math.MaxUint64}, err

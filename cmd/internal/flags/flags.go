@@ -8,10 +8,10 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// Parse is like [kong.Kong.Parse], but also rejects input that would be ignored silently:
+// Parse is like [kong.Kong.Parse], but rejects two mistakes that would otherwise go unnoticed:
 //
-//   - A repeated flag that takes a single value. Declare a list flag as a slice, so that its values accumulate.
-//   - An empty string, which usually comes from an unset shell variable.
+//   - Repeating a flag that takes a single value. To make a flag repeatable, declare it as a slice.
+//   - Passing an empty string, which usually comes from an unset shell variable.
 func Parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 	k, err := parser.Parse(args)
 	if err != nil {

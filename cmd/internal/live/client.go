@@ -168,11 +168,12 @@ func (c driverClient) acquire(
 	return model.Granted, &grant{token: r.Token, release: release}, nil
 }
 
-// release releases the grant obtained by acquire operation op.
+// release releases the lock that the given acquire operation obtained.
 //
-// Drivers do not report how many times they sent a release, so a not-found reply may mean that an earlier attempt
-// succeeded. release therefore assumes two attempts unless the driver reports that the lease expired. Resends can occur
-// even without injected faults, because leader changes and cancelled calls also close connections.
+// The checker needs to know whether the request was resent, because a "not-found" reply could then mean that an earlier
+// attempt succeeded. Drivers do not report this, so we assume two attempts unless the driver says that the lease
+// expired. The assumption applies even without injected faults: a leader change or a cancelled call can also close the
+// connection and force a resend.
 func (c driverClient) release(op uint64) (outcome model.Outcome, attempts uint8) {
 	r := c.driver.Release(op)
 	if r.Cause == trace.CauseExpired {

@@ -1,32 +1,34 @@
 // Package live runs a workload against a real Ticketing service in real time and records the history. Call [Run], then
 // check the history with package ticketing/checker.
 //
-// Callers contend for a few keys through two instances of either our client or an external client behind a driver (see
-// sim/drivers/README.md). They release most grants after a short hold, abandon a few, and occasionally cancel a call.
-// Runs cannot be replayed.
+// The workload uses two instances of the client under test. This can be our own client or an external one controlled
+// through a driver (see sim/drivers/README.md). Concurrent callers contend for a few locks. They usually hold a lock
+// briefly and release it, but sometimes abandon a lock or cancel a call. Runs cannot be replayed.
 //
 // # Recovery check
 //
 // A linearizability checker cannot detect a client or service that simply stops working, because the history stays
 // linearizable. After the workload, Run therefore stops injecting faults and tests each client that was used. The
-// client must finish all outstanding calls and must acquire and release an unused key twice. A busy reply is also
-// accepted if the service is full. These extra calls are not recorded in the history.
+// client must finish all outstanding calls and must acquire and release an unused key twice. If the service is at
+// capacity, a "busy" reply is also accepted. These extra calls are not recorded in the history.
 //
 // To distinguish a stuck client from a failed service, Run probes the service with a fresh client every second while it
 // waits. If a probe gets no reply, Run reports an [Outage]. If the probes succeed but a client keeps failing for longer
 // than its timeouts and backoff can explain, Run returns [ErrStuck].
 //
-// A probe succeeds only on a grant or a busy reply. An accepted connection, a redirect or no_leader is not enough.
-// Neither is a timed-out result, because nobody holds the probe's key.
+// A probe tries to acquire an unused key, and succeeds only if it gets the lock or a "busy" reply. It is not enough for
+// a node to accept the connection, redirect the client or reply "no_leader". A "timed-out" result is also a failure,
+// because a healthy service would grant a lock that nobody holds.
 //
-// Each probe waits for 3 seconds, plus 2 seconds per node in case nodes are frozen. Once the context is done, Run waits
-// at most 2.5 seconds. It then abandons any calls still in progress.
+// Each probe waits up to 3 seconds, plus 2 seconds per node in case some nodes are frozen. Once the context is done,
+// Run waits at most 2.5 seconds. It then abandons any calls still in progress.
 //
 // This check has limitations:
 //
-//   - An outage that ends before the probe times out is not reported, however long it lasted.
+//   - An outage is not reported if the service comes back before the probe times out, even if the outage was long.
 //   - An election that outlasts the probe is reported as an outage.
-//   - A driver whose client fails even when freshly started is indistinguishable from a dead service.
+//   - If a driver's client fails even when freshly started, Run cannot tell whether the client or the service is
+//     broken.
 package live
 
 import (
@@ -43,8 +45,8 @@ import (
 
 // Options configures a run. Client.Addrs is required, and Duration, OpsMax, Callers and Keys must be positive.
 type Options struct {
-	// Client configures our client. Run overrides MaxAcquires, MaxReleases, ConnectTimeout and CloseGrace. With a
-	// driver, only Addrs and Secret are used, and they must not contain white space.
+	// Client holds the client options. Run overrides MaxAcquires, MaxReleases, ConnectTimeout and CloseGrace. If Driver
+	// is set, only Addrs and Secret are used, and neither may contain white space.
 	Client client.Options
 	// Driver is the command that starts a driver; see [process.StartLive]. If it is empty, Run uses our client.
 	Driver string
@@ -171,8 +173,8 @@ func record(ctx context.Context, o *Options, clients []lockClient) (*Result, err
 	return r, err
 }
 
-// interruptTimeout limits how long an interrupted run waits for the service. It is longer than any acquire's wait, but
-// short enough for a terminating process to save the history.
+// interruptTimeout limits how long an interrupted run waits for the service. It is long enough for any pending acquire
+// to finish, but short enough to leave time for saving the history before the process exits.
 const interruptTimeout = 2500 * time.Millisecond
 
 // outlive returns a context that ends d after ctx does, or d from now if ctx has already ended.

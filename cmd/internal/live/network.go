@@ -55,8 +55,9 @@ func (n *faultyNetwork) stopFaults() {
 	n.network.Reset()
 }
 
-// observe calls release and returns its outcome and attempt count. If the outcome is NotFound and no resend was seen on
-// the wire, it lowers the count to 1.
+// observe runs the release function while counting how many times the request is actually sent. It returns the
+// function's results, with one correction: a NotFound outcome is reported with a single attempt if the traffic shows
+// that the request was never resent.
 func (n *faultyNetwork) observe(id grantID, release func() (model.Outcome, uint8)) (model.Outcome, uint8) {
 	n.mu.Lock()
 	n.sends[id] = 0

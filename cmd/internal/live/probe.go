@@ -47,8 +47,8 @@ func checkReachable(ctx context.Context, o *Options) error {
 	return nil
 }
 
-// checkListening returns an error if no node accepts a TCP connection. It works with any wire format, whereas our
-// client supports only 0.3.
+// checkListening returns an error if no node accepts a TCP connection. We use this weaker check when testing a driver,
+// because the service may speak a wire format that our own client does not support.
 func checkListening(ctx context.Context, addrs []string) (err error) {
 	dialer := net.Dialer{Timeout: reachTimeout}
 	for _, addr := range addrs {
@@ -64,9 +64,11 @@ func unreachable(addrs []string, err error) error {
 	return fmt.Errorf("%w at %s: %v", ErrUnreachable, strings.Join(addrs, ","), err)
 }
 
-// awaitReply probes the service with a fresh, fault-free client. It acquires unused keys until the outcome is Granted
-// or Busy, and returns that outcome. TimedOut does not count, because a healthy service would grant an unused key. If
-// o.replyTimeout elapses or ctx is done first, awaitReply returns the last error.
+// awaitReply checks that the service is responsive, using a new client with no injected faults. It keeps trying to
+// acquire unused keys until it gets a Granted or Busy outcome, which it returns. TimedOut counts as a failure, because
+// a healthy service would grant an unused key.
+//
+// If o.replyTimeout elapses or ctx is done first, awaitReply returns the error from the last attempt.
 func awaitReply(ctx context.Context, o *Options) (_ model.Outcome, err error) {
 	plain := *o
 	plain.Proxy = false
@@ -78,8 +80,8 @@ func awaitReply(ctx context.Context, o *Options) (_ model.Outcome, err error) {
 	}
 	defer func() { err = cmp.Or(probe.close(), err) }()
 
-	// Start the timeout only now, because a driver can be slow to launch. Not every driver supports cancellation, so
-	// interrupt the final attempt by closing the client.
+	// Start the timeout after creating the client, because a driver can be slow to launch. Some drivers cannot cancel a
+	// call, so enforce the timeout by closing the client.
 	ctx, cancel := context.WithTimeout(ctx, o.replyTimeout)
 	defer cancel()
 	context.AfterFunc(ctx, func() { probe.close() })

@@ -98,8 +98,9 @@ func (p *proxy) dial(ctx context.Context, node string) (net.Conn, error) {
 	return c, nil
 }
 
-// A hintConn wraps a wire 0.3 connection and rewrites incoming leader hints to use the proxy's addresses. Otherwise the
-// client would either ignore the hints or bypass the proxy.
+// A hintConn wraps a connection that uses wire format 0.3. When a node sends the leader's address as a hint, hintConn
+// replaces it with the corresponding proxy address. Given the real address, the client would either ignore the hint or
+// bypass the proxy.
 type hintConn struct {
 	net.Conn
 	proxy  *proxy

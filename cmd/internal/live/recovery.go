@@ -26,11 +26,16 @@ type recovery struct {
 	problems []error // for each client, why its latest attempt failed; nil once it works
 }
 
-// awaitRecovery waits until every client has either recovered or failed permanently. The channel named returned must be
-// closed once all of the workload's callers finish.
+// awaitRecovery waits until every client has either recovered or failed permanently. The last argument is a channel
+// that must be closed when the workload's goroutines have finished.
 //
-// If the service stops replying first, probeErr is set. If a client does not recover in time, err matches ErrStuck; if
-// ctx interrupts the wait, err is the context's cause. Calls may remain in progress until the clients are closed.
+// It gives up in the following cases:
+//
+//   - If the service stops replying, probeErr describes the failure.
+//   - If a client takes too long to recover, err wraps ErrStuck.
+//   - If ctx is cancelled, err is the context's cause.
+//
+// Client calls may still be in progress when awaitRecovery returns. Closing the clients ends them.
 func awaitRecovery(
 	ctx context.Context, o *Options, clients []lockClient, returned <-chan struct{},
 ) (probeErr, err error) {
@@ -47,9 +52,10 @@ func awaitRecovery(
 		cancel()
 	}()
 
-	// Allow time for the workload's last calls, one backoff delay, one timeout per frozen node (at most a minority),
-	// and the final reply. Only the pauses between probes count toward the limit, so a slow machine or service gets
-	// more time.
+	// In the worst case, a healthy client must finish its last calls, back off once, time out on each frozen node, and
+	// then wait for a reply. We assume that only a minority of the nodes are frozen.
+	//
+	// Time spent probing does not count toward the limit, so clients get longer on a slow machine or service.
 	limit := 2*o.replyTimeout + time.Duration(1+len(o.Client.Addrs)/2)*clients[0].longestTimeout()
 	for waited := time.Duration(0); ; waited += watchPause {
 		reply, err := awaitReply(ending, o)

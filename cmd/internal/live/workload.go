@@ -32,9 +32,9 @@ func newWorkload(o *Options) *workload {
 	return w
 }
 
-// run starts the callers and blocks until ctx is done, Duration elapses, OpsMax operations are recorded, or a client
-// fails permanently. The callers finish their current operations in the background; the returned channel is closed when
-// all of them are done.
+// run starts the goroutines that make the calls. It blocks until ctx is done, the time or operation limit is reached,
+// or a client fails permanently. The goroutines then finish their current operations in the background. The returned
+// channel is closed when they have all exited.
 func (w *workload) run(ctx context.Context, clients []lockClient) <-chan struct{} {
 	ctx, end := context.WithTimeout(ctx, w.options.Duration)
 	defer end()
@@ -81,8 +81,8 @@ func (w *workload) isFull() bool {
 	return len(w.ops) >= w.options.OpsMax
 }
 
-// stamp returns the next sequence number and the current time. It reads the clock under the mutex so that both increase
-// together.
+// stamp returns the next sequence number and the current time. It holds the mutex while reading the clock, so that a
+// higher sequence number never has an earlier time.
 func (w *workload) stamp() model.Stamp {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -147,8 +147,8 @@ func (w *workload) acquire(c lockClient, process int32, random *rand.Rand) {
 	w.release(g, process, int32(key))
 }
 
-// drawSeconds returns a random wait or lease duration. It favors the one-second minimum because an abandoned grant
-// blocks its key for the whole lease.
+// drawSeconds returns a random duration of one or two seconds, for use as a wait or a lease. It usually picks one
+// second, because an abandoned lock blocks other callers until its lease expires.
 func drawSeconds(random *rand.Rand) time.Duration {
 	if random.IntN(5) == 0 {
 		return 2 * time.Second

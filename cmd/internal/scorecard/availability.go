@@ -56,8 +56,9 @@ func (b benchmark) Table() (string, error) {
 	return table.String(), err
 }
 
-// aheadBelow is the threshold for marking a client as "ahead", as a fraction of the core's failure rate. A smaller lead
-// may be noise: across five samples of eight seeds, the core measured as low as 0.58 times its own baseline.
+// aheadBelow determines when the scorecard marks another client as "ahead" of ours: its failure rate must be below this
+// fraction of our client's rate. A smaller difference could be noise. When we benchmarked our own client on five sets
+// of eight seeds, its failure rate dropped as low as 58% of the baseline by chance alone.
 const aheadBelow = 0.5
 
 // Against returns the table cell that compares b with our client during outage i.

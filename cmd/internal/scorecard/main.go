@@ -2,8 +2,8 @@
 //
 //	go run ./cmd/internal/scorecard [-check]
 //
-// It builds and sweeps each driver, replays its defects, and runs the availability benchmark on both the drivers and
-// our own clients. Each driver's directory contains:
+// The command builds each driver, tests it with a sweep, and replays its known defects. It also runs the availability
+// benchmark on the drivers and on our own clients. Each driver's directory contains:
 //
 //	build, run            scripts that build and start the driver
 //	about.md              a short description of the client
@@ -12,9 +12,10 @@
 //	defects/NAME.replay   a shrunk run that reproduces the defect
 //
 // If a sweep finds a new failure or a replay file no longer reproduces its defect, scorecard writes nothing and exits
-// with status 1. With -check, it also exits with status 1 if the page is out of date, ignoring seed counts, the
-// Availability section, and verdicts based on a single seed. Status 2 means that a client could not be tested or
-// benchmarked.
+// with status 1. If a client cannot be tested or benchmarked, the status is 2.
+//
+// With -check, scorecard also exits with status 1 if the existing page is out of date. The comparison ignores results
+// that tend to fluctuate: seed counts, the Availability section, and verdicts based on a single seed.
 package main
 
 import (

@@ -42,8 +42,8 @@ var oneSeed = regexp.MustCompile(`<sub>1( of \d+)?</sub>`)
 // availability matches the Availability section, whose metrics vary with almost any change to the simulator.
 var availability = regexp.MustCompile(`(?s)\n## Availability\n.*?\n## `)
 
-// compare returns a diff of two pages, or "" if they match. It ignores seed counts, the Availability section, and any
-// cell whose verdict in either page is based on a single seed.
+// compare returns a diff of two scorecard pages, or "" if they match. It ignores results that tend to fluctuate: seed
+// counts, the Availability section, and verdicts that are based on a single seed in either page.
 func compare(old, page []byte) string {
 	heading := []byte("\n## ")
 	old, page = availability.ReplaceAll(old, heading), availability.ReplaceAll(page, heading)

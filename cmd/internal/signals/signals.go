@@ -14,15 +14,17 @@ import (
 // ignored at startup, such as SIGHUP under nohup, because [signal.Notify] would re-enable them for this process and its
 // children.
 //
-// SIGTERM is always included, because the Go runtime replaces its inherited disposition before main starts.
+// SIGTERM is always included, even if it was ignored at startup, because the Go runtime installs its own handler before
+// main runs.
 func Shutdown() []os.Signal {
 	return slices.DeleteFunc([]os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP}, signal.Ignored)
 }
 
 // Output wraps w so that, once ctx is done, a write to a broken pipe is redirected to fallback.
 //
-// Ctrl-C interrupts a whole pipeline, such as "ticketsim sweep | tee log". Without this writer, SIGPIPE would kill the
-// command while it saves and prints its results. Until ctx is done, a broken pipe ends the command as usual.
+// Pressing Ctrl-C during "ticketsim sweep | tee log" also kills tee, which breaks the pipe. Without this wrapper,
+// ticketsim would die of SIGPIPE while saving and printing its results. Until ctx is done, a broken pipe terminates the
+// command as usual.
 func Output(ctx context.Context, w, fallback io.Writer) io.Writer { return output{ctx, w, fallback} }
 
 type output struct {

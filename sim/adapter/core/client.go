@@ -86,8 +86,9 @@ func (c *Client) addFinding(f *trace.Failure) {
 	}
 }
 
-// checkComplete verifies that a result includes the details a core must provide. The invariants do not catch a missing
-// detail, because the details are optional for other clients.
+// checkComplete verifies that a grant includes its lease and that a release result includes its attempt count. These
+// details are required of the core but optional for other clients, so the general checks do not notice if they are
+// missing.
 func checkComplete(e *adapter.Effect) *trace.Failure {
 	switch {
 	case e.Outcome == trace.Granted && e.Lease == 0:
@@ -101,8 +102,8 @@ func checkComplete(e *adapter.Effect) *trace.Failure {
 // leakCheckInterval is the number of steps between checks for leaked slots. One check costs as much as a few steps.
 const leakCheckInterval = 16
 
-// checkLeaks checks for leaked table slots, which would otherwise go unnoticed until memory runs out. It checks
-// periodically and after Close, or on every step under the model checker.
+// checkLeaks looks for leaked table slots, which would otherwise go unnoticed until memory runs out. To save time, it
+// normally does so only periodically and after Close. Under the model checker, it checks every step.
 func (c *Client) checkLeaks() *trace.Failure {
 	closed := len(c.effects) > 0 && c.effects[len(c.effects)-1].Outcome == trace.Closed
 	if !closed && !c.setup.Scope && c.steps%leakCheckInterval != 0 {

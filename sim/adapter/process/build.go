@@ -41,8 +41,9 @@ func (f *codeFile) hasChanged() bool {
 }
 
 // identify returns a nonzero hash of a running driver's code, along with the files that must remain unchanged for the
-// hash to stay valid. The hash depends on the files' contents, not their locations. used lists the paths the driver has
-// accessed so far. Unreadable files are ignored.
+// hash to stay valid. The hash depends on the files' contents, not their locations. Unreadable files are ignored.
+//
+// The last argument lists the paths the driver has accessed so far.
 func identify(command, ready string, pid int, used []string) (build uint64, code []codeFile) {
 	proc := fmt.Sprintf("/proc/%d/", pid)
 	workDir, _ := os.Readlink(proc + "cwd")
@@ -65,8 +66,8 @@ func identify(command, ready string, pid int, used []string) (build uint64, code
 		}
 	}
 
-	// If an argument names a file the driver has not read, hash the file but do not watch it for changes. It may be a
-	// log, which changes constantly.
+	// Hash the files named on the command line, but watch a file for changes only if the driver has accessed it. Any
+	// other file may be a log, which changes constantly.
 	var sums []string
 	cmdline, _ := os.ReadFile(proc + "cmdline")
 	for _, arg := range strings.Split(string(cmdline), "\x00")[1:] {
@@ -89,8 +90,8 @@ func identify(command, ready string, pid int, used []string) (build uint64, code
 
 func asSet(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
 
-// codeAt returns the code files a driver depends on, given that it accessed path. Java and .NET load code lazily, so
-// the result also includes files that may be loaded later:
+// codeAt returns the code files associated with a path that a driver accessed. Java and .NET load code lazily, so the
+// result also includes files that may be loaded later:
 //
 //   - for a directory, every class file under it
 //   - for a JAR, every archive listed in its manifest

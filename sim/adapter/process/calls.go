@@ -37,9 +37,11 @@ func (cs *calls) begin(in *adapter.Input) uint64 {
 	return cs.last
 }
 
-// end completes a call. It returns an error if r is not a valid result for an open call. If an acquire returns a
-// release's reply or vice versa, the error is a [*trace.Failure], because the client probably matched a reply to the
-// wrong call.
+// end completes a call with the result the driver reported. It returns an error if the call is not open or cannot have
+// that result.
+//
+// If an acquire returns a result that only a release can have, or vice versa, the client probably matched a reply to
+// the wrong call. That is a client bug, so the error is a [*trace.Failure].
 func (cs *calls) end(r lines.Return) (adapter.Effect, error) {
 	i := slices.IndexFunc(cs.open, func(c call) bool { return c.number == r.Op })
 	if i < 0 {

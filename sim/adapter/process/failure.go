@@ -65,8 +65,8 @@ func (c *client) stepError(err error) error {
 	return c.log.quoteIn(withRemedy(err))
 }
 
-// errorName matches the name at the start of an error message. Unlike the rest of the message, the name is unlikely to
-// vary with the seed.
+// errorName matches the name at the start of an error message, such as "KeyError". Only the name goes into the failure
+// ID, because the rest of the message may vary from run to run.
 var errorName = regexp.MustCompile(`^[A-Za-z_.]{0,60}`)
 
 // callCrashed returns the failure to report for a crashed call.

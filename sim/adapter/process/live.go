@@ -46,8 +46,8 @@ type liveCall struct {
 	returned  chan lines.Return
 }
 
-// StartLive starts a driver and waits until it is ready or ctx is done. command is interpreted as in [Open]. The caller
-// must call Connect once, and Close when finished.
+// StartLive starts a driver and waits until it is ready or ctx is done. The command is interpreted as in [Open]. The
+// caller must call Connect exactly once, and must call Close when finished.
 func StartLive(ctx context.Context, command string) (*Live, error) {
 	l := &Live{open: map[uint64]liveCall{}}
 	l.ended, l.end = context.WithCancelCause(context.Background())
@@ -154,8 +154,8 @@ func (l *Live) finish(line string) error {
 	return nil
 }
 
-// send writes a line to the driver. It ignores write errors: they occur only if the driver exited, and read reports the
-// exit.
+// send writes a line to the driver. It ignores write errors, because they occur only after the driver exits, and
+// [Live.read] already reports that.
 func (l *Live) send(line string) {
 	stuck := time.AfterFunc(liveReadyTimeout, func() { l.end(errors.New("the driver is not reading its stdin")) })
 	defer stuck.Stop()
@@ -167,8 +167,8 @@ func (l *Live) Connect(secret string, addrs []string) { l.send(lines.New(secret,
 
 // Acquire requests a lock. If ctx is done first and the client supports cancellation, Acquire cancels the call.
 //
-// The outcome is [trace.Failed] if the driver fails or does not respond within wait plus 5 seconds. A late response is
-// not treated as a client bug, because it may just mean the machine is overloaded.
+// The outcome is [trace.Failed] if the driver fails or has not responded 5 seconds after the requested wait ends. A
+// late response is not treated as a client bug, because it may just mean the machine is overloaded.
 func (l *Live) Acquire(ctx context.Context, key string, wait, lease time.Duration) lines.Return {
 	op, returned := l.begin(lines.Return.EndsAcquire)
 	l.send(lines.Acquire(op, key, wait, lease))

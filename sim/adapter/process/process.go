@@ -31,8 +31,8 @@ type driver struct {
 	used func(path string) // see [child.Config]; nil after the first launch
 }
 
-// Open returns the adapter for a driver, which it starts once to learn its traits. command is run by sh in the working
-// directory. The first call compiles the preload library into the user's cache.
+// Open returns the adapter for a driver. It starts the driver once to learn its traits. The command is run by sh in the
+// working directory. The first call to Open compiles the preload library and saves it in the user's cache.
 //
 // The adapter's Build hash covers:
 //

@@ -64,9 +64,10 @@ func Compile(ctx context.Context, pkg, file string, goFlags ...string) error {
 	return fmt.Errorf("cannot compile %s to WebAssembly: %w", pkg, err)
 }
 
-// compileDir returns the directory in which to compile pkg. [Full] is compiled from its own module unless that module
-// is vendored. Otherwise its build hash would differ in every dependent module, because the binary embeds the main
-// module's name.
+// compileDir returns the directory in which to compile pkg. This is normally the working directory.
+//
+// [Full] is compiled in its own module's directory instead, unless that module is vendored. A Go binary embeds the name
+// of the main module, so compiling in the user's module would give the same code a different hash in every project.
 func compileDir(ctx context.Context, pkg string) string {
 	if pkg != Full {
 		return "."
@@ -75,8 +76,9 @@ func compileDir(ctx context.Context, pkg string) string {
 	return cmp.Or(strings.TrimSpace(string(dir)), ".")
 }
 
-// Sources returns the paths [Build] reads to compile pkg, excluding the standard library. For each package, these are
-// its directory, its embedded files and their directories, and its module's go.mod.
+// Sources returns the paths that [Build] reads to compile pkg and its dependencies, excluding the standard library. The
+// result includes package directories, go.mod files, embedded files and the directories that contain those embedded
+// files.
 func Sources(ctx context.Context, pkg string) ([]string, error) {
 	out, err := runGo(ctx, pkg, "list", "-deps", "-json=Dir,EmbedFiles,Module")
 	if err != nil {
@@ -108,8 +110,8 @@ func Sources(ctx context.Context, pkg string) ([]string, error) {
 	return slices.Compact(slices.Sorted(slices.Values(paths))), nil
 }
 
-// runGo runs the go command with args on the guest package pkg and returns its stdout. On failure, the error contains
-// its stderr.
+// runGo runs the go command on a guest package and returns the command's stdout. If the command fails, the error
+// contains its stderr.
 func runGo(ctx context.Context, pkg string, args ...string) ([]byte, error) {
 	if pkg == Full {
 		pkg = fullPackage

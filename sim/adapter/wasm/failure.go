@@ -30,8 +30,8 @@ func (s exitStatus) Error() string {
 // A console collects what a guest writes to standard output and standard error in one step.
 type console struct{ strings.Builder }
 
-// Write appends p, or aborts the step if the guest prints too much. The fuel limit alone would allow gigabytes of
-// output.
+// Write appends p, or aborts the step if the guest prints too much. Without this limit, a guest that prints in an
+// infinite loop could produce gigabytes of output before the loop is detected.
 func (c *console) Write(p []byte) (int, error) {
 	if c.Len()+len(p) > clientlog.StepBytesMax {
 		panic(errBusy)
@@ -58,11 +58,10 @@ func (m *machine) withLog(f *trace.Failure) *trace.Failure {
 // had no newline. Lines starting with a tab are skipped because they continue a multi-line panic message.
 var reportStart = regexp.MustCompile(`(?m)^(?:[^\t\n].*?)??(panic: |fatal error: )`)
 
-// cutReport splits the output of a step that failed with err into the client's log and the runtime's crash report, if
-// any.
+// cutReport splits a failed step's output into the client's log and the Go runtime's crash report, if any.
 //
-// It uses the last match, because a crash report is always a guest's final output. An earlier match, such as a
-// recovered panic the client logged, must not affect the failure ID.
+// If the output appears to contain several reports, cutReport picks the last, because a guest prints nothing after it
+// crashes. The earlier ones are ordinary log output, such as a panic that the client recovered from and logged.
 func cutReport(err error, output string) (log, report string) {
 	if status, exited := errors.AsType[exitStatus](err); exited && status != crashStatus {
 		return output, ""
@@ -91,8 +90,9 @@ func lines(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
 }
 
-// crashFailure logs the output of a guest call that crashed with err and returns the failure. The failure's notes
-// contain the beginning and end of the runtime's crash report, followed by the last lines logged before the crash.
+// crashFailure returns the failure to report when the guest crashes, and adds the guest's output to the log. The
+// failure's notes contain the beginning and end of the runtime's crash report, followed by the last lines logged before
+// the crash.
 func (m *machine) crashFailure(err error, output string) *trace.Failure {
 	log, report := cutReport(err, output)
 	if status, ok := errors.AsType[exitStatus](err); ok {
@@ -114,7 +114,7 @@ func (m *machine) crashFailure(err error, output string) *trace.Failure {
 // wasmFrame matches a function name in a wazero stack trace.
 var wasmFrame = regexp.MustCompile(`(?m)^\t\.(\S+\.\S+)\(`)
 
-// hangFailure logs the output of a guest call that was aborted with err for running too long, and returns the failure.
+// hangFailure returns the failure to report when the guest runs too long, and adds the guest's output to the log.
 func (m *machine) hangFailure(err error, output string) *trace.Failure {
 	notes := []string{"endless loop: the client keeps running without waiting for a timer or the network"}
 	for _, match := range wasmFrame.FindAllStringSubmatch(err.Error(), linesMax) {

@@ -7,9 +7,11 @@ import (
 	"slices"
 )
 
-// The host cannot interrupt a guest, and an infinite loop would block the host's garbage collector and hence any
-// watchdog. The guest's code is therefore instrumented to consume one unit of fuel per jump and to trap when the fuel
-// runs out.
+// To catch infinite loops, a guest's code is instrumented to consume one unit of "fuel" per jump and to trap when the
+// fuel runs out.
+//
+// A watchdog goroutine would not work. The host cannot interrupt guest code, so its next garbage collection would wait
+// forever for the looping guest, with all other goroutines stopped.
 const (
 	fuelAddress = 32      // address of the uint32 fuel counter in guest memory; Go leaves the first 4 KiB unused
 	stepFuel    = 1 << 26 // about a second of computation

@@ -133,9 +133,9 @@ func (m *machine) handle(kind abi.Kind, data []byte) error {
 // pause() returns how long guest.Env.Yield should pause; see [scheduler.pause].
 func (m *machine) pause([]uint64) uint64 { return uint64(m.scheduler.pause(m.now)) }
 
-// passes(function, stackPointer) is called when the preemption countdown reaches zero on entry to the function with the
-// given index. It returns 1 if the goroutine should pass this point without being preempted. The call runs no Go code
-// in the guest, so it does not affect the run.
+// passes(function, stackPointer) returns 1 if the goroutine should skip the current preemption point. The guest calls
+// it when the preemption countdown reaches zero, with the index of the function about to run. Skipping a point executes
+// no Go code in the guest, so it has no effect on the run.
 func (m *machine) passes(args []uint64) uint64 {
 	returnAddress := binary.LittleEndian.Uint64(m.at(args[1], 8))
 	if !m.scheduler.preempter.Passes(m.points.pointAt(uint64(uint32(args[0])), returnAddress)) {
@@ -145,8 +145,8 @@ func (m *machine) passes(args []uint64) uint64 {
 	return 1
 }
 
-// preempt(address, size) records a preemption and returns how long the goroutine should pause, encoded as for
-// [scheduler.pause]. The arguments locate a string describing the preemption point.
+// preempt(address, size) records a preemption and returns how long the goroutine should pause; see [scheduler.pause]
+// for the encoding. The arguments refer to a string in guest memory that describes the preemption point.
 func (m *machine) preempt(args []uint64) uint64 {
 	const descriptionMax = 200
 	where := clientlog.Printable(string(m.at(args[0], uint64(min(uint32(args[1]), descriptionMax)))))

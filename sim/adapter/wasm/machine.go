@@ -20,9 +20,11 @@ import (
 	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
-// runtimeEnv configures the guest's Go runtime. Garbage collection is deferred until the memory limit, which most runs
-// never reach. Stack shrinking is disabled because it moves stacks, and the snapshot does not include the stack
-// pointer.
+// runtimeEnv configures the guest's Go runtime. The garbage collector runs only when memory use nears the limit, which
+// is rare.
+//
+// Stack shrinking is disabled because it moves stacks. Restoring the memory snapshot does not restore the stack
+// pointer, so the pointer would be invalid if its stack had moved.
 var runtimeEnv = []string{"GOGC=off", "GOMEMLIMIT=96MiB", "GODEBUG=gcshrinkstackoff=1"}
 
 // A machine is an instance of a program. It is reused for successive client processes.

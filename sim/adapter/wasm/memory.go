@@ -8,8 +8,9 @@ const (
 
 // A memory is a machine's linear memory. It implements experimental.LinearMemory.
 //
-// WebAssembly memory cannot shrink. After a restore, the guest's runtime reuses the addresses above the snapshot, but
-// it still asks to grow the memory first. The nominal size therefore increases with every run.
+// WebAssembly memory cannot shrink, so restoring the snapshot resets the contents but not the size. The restored Go
+// runtime is unaware of the extra space and asks to grow the memory again, although it then reuses the same addresses.
+// The nominal size therefore increases with every run, while actual usage does not.
 type memory struct {
 	region
 	data  []byte // its length is the nominal size

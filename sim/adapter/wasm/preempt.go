@@ -21,13 +21,15 @@ import (
 //
 // Functions without a stack check get no points. These are nosplit functions and functions too small to need a frame.
 //
-// Every point lies between a call and the callee's first instruction. The runtime can safely grow and scan the stack
-// there, because a failed stack check leaves it in the same state. The hook can therefore be ordinary Go code and may
+// Every point lies between a call and the callee's first instruction. This is also where Go grows a stack that is too
+// small, so the runtime can safely move and scan the stack there. The hook can therefore be ordinary Go code and may
 // sleep.
 
-// countdownAddress returns the guest address of a uint32 preemption counter. There is one counter for synchronization
-// points and one for all other points; see [adapter.Distance.Sync]. Setting a counter to 0 disables it, because the
-// guest runs out of fuel before the counter can wrap back to 0.
+// countdownAddress returns the address of a uint32 preemption counter in guest memory. There is one counter for
+// synchronization points and one for all other points; see [adapter.Distance.Sync].
+//
+// Setting a counter to 0 effectively disables it. The next decrement wraps around to the maximum value, and no step is
+// allowed to run long enough to count down from there.
 func countdownAddress(sync bool) byte {
 	if sync {
 		return fuelAddress + 4
@@ -38,8 +40,9 @@ func countdownAddress(sync bool) byte {
 // module is the path of this module.
 var module = strings.TrimSuffix(guestPackage, "/sim/adapter/wasm/guest")
 
-// unpreempted lists the packages that are never preempted, including their subpackages. The simulator's packages are
-// excluded because they use no locks, and the client's core and codec because they share no state between goroutines.
+// unpreempted lists the packages that are never preempted. Each entry also covers its subpackages. Preempting the
+// simulator's packages would be unsafe, because they use no locks. Preempting the client's core and codec would be
+// pointless, because they share no state between goroutines.
 var unpreempted = []string{
 	guestPackage, fullPackage, module + "/sim/adapter/wasm/internal", module + "/sim/engine/choice", module + "/model",
 	module + "/client/demux", module + "/client/wire",
@@ -60,9 +63,9 @@ var (
 	locks = regexp.MustCompile(`^sync\.__(RW)?Mutex_\.[A-Z]\w*$`)
 	// minor matches synchronization operations that rarely expose a race. They count as ordinary function entries.
 	minor = regexp.MustCompile(`^sync\..*\.(R?Unlock|Signal|Broadcast|Add|Done|Go|Get|Put)$`)
-	// synchronizes matches channel operations and the methods in packages sync and sync/atomic. It excludes
-	// sync/atomic's top-level functions: they are written in assembly and do not declare their arguments, so the stack
-	// cannot be moved on entry to them.
+	// synchronizes matches channel operations and the methods in packages sync and sync/atomic. It excludes the
+	// top-level functions in sync/atomic, because preempting them is unsafe. They are written in assembly and lack the
+	// argument metadata that the runtime needs to move the stack.
 	synchronizes = regexp.MustCompile(`^sync(_atomic)?\.__.*_\.[A-Z]\w*$|` +
 		`^runtime\.(chansend1|chanrecv[12]|closechan|selectgo|selectnbsend|selectnbrecv)$`)
 	// wrapper matches compiler-generated wrappers for go statements, defer statements and method values. Stack traces
@@ -249,8 +252,9 @@ func (p *pointInserter) insertAtCalls(code []byte) (out []byte) {
 	}
 }
 
-// point returns the code for a preemption point before the function with the given index. The hook appears to be called
-// from that function's first instruction, so a descheduled goroutine resumes there.
+// point returns the code for a preemption point at the entry to the function with the given index. The code calls the
+// preemption hook with that function's first instruction as the return address, so a preempted goroutine resumes at the
+// start of the function.
 func (p *pointInserter) point(index uint64, isClosure bool) []byte {
 	const stackPointer, closurePointer = 0, 1 // global variables
 
@@ -281,8 +285,7 @@ func (p *pointInserter) point(index uint64, isClosure bool) []byte {
 	code = appendSigned(code, (firstAddress+index-p.imports)<<addressShift)
 	code = binary.AppendUvarint(append(code, directCall...), p.hook)
 
-	// Go switches goroutines by returning 1 from each function to unwind the WebAssembly stack, so propagate that
-	// result.
+	// If the hook returns 1, return 1 as well. This is how Go unwinds the WebAssembly stack to switch goroutines.
 	return append(code, 0x04, 0x40, 0x41, 1, 0x0f, 0x0b, 0x0b) // if, i32.const, return, end, end
 }
 

@@ -9,8 +9,9 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// Yielding and preempted goroutines may sleep only within a time window called a stall. Every sleep finishes by the end
-// of the stall, so the client is delayed by at most stallLength no matter how many goroutines sleep.
+// To bound how long it delays a client, the scheduler puts goroutines to sleep only during short time windows called
+// stalls. Every sleep finishes by the end of the stall, so the delay is at most stallLength no matter how many
+// goroutines sleep.
 const (
 	stallLength = 64 * trace.Millisecond
 	stallPeriod = 4 * stallLength // minimum running time between the starts of two stalls
@@ -19,20 +20,24 @@ const (
 // pauseProbabilities lists the possible probabilities that guest.Env.Yield pauses. Each process picks one at random.
 var pauseProbabilities = [...]uint16{0, choice.ProbOne / 32, choice.ProbOne / 8, choice.ProbOne / 2}
 
-// pauses lists the possible pauses in guest.Env.Yield. A negative value -n means yield n times. A positive value d
-// means sleep until the next multiple of d since the stall began, so that several goroutines wake at the same instant.
+// pauses lists the possible pauses in guest.Env.Yield. A negative value -n makes the goroutine yield n times. A
+// positive value makes it sleep until the next multiple of that duration, measured from the start of the stall.
+// Aligning sleeps in this way lets several goroutines wake at the same instant.
 var pauses = [...]trace.Time{0, -1, -2, -8, trace.Millisecond, 8 * trace.Millisecond, stallLength}
 
-// switchPauses lists the possible pauses for a preempted goroutine, encoded as in [pauses]. Each step delivers only one
-// input, so a goroutine must sleep to race with a later input. Longer sleeps span more inputs.
+// switchPauses lists the possible pauses for a preempted goroutine, encoded as in [pauses]. Most are sleeps, because a
+// goroutine that merely yields resumes before the next input arrives and so cannot race with it. The longer the sleep,
+// the more inputs can arrive in the meantime.
 var switchPauses = [...]trace.Time{
 	-1, -8, briefPause, briefPause, briefPause, briefPause,
 	trace.Millisecond, 8 * trace.Millisecond, stallLength, stallLength, stallLength, stallLength,
 }
 
-// briefPause is a sleep just long enough for the simulator to run a caller's next action during it (the
-// caller.in-preemption fault). The delay is negligible, so it is allowed outside a stall. Without brief pauses, a
-// shutdown could be interrupted at only one or two points, because it completes within a single stall.
+// briefPause is a very short sleep for a preempted goroutine. It gives the simulator a chance to start a call, cancel a
+// call or close the client before the goroutine resumes (the "caller.in-preemption" fault).
+//
+// Longer sleeps are rate-limited (see stallLength), so they can interrupt a quick operation such as a shutdown only
+// once or twice. Brief pauses add almost no delay, so they are allowed at any time.
 const briefPause = 100 * time.Nanosecond
 
 // switchesMax limits the number of preemptions per step, because each one consumes some of the guest's fuel.
@@ -46,9 +51,11 @@ type scheduler struct {
 	probability uint16
 	stall       trace.Time // start of the latest stall
 
-	// cooldown is the running time that must elapse before the next stall. As in the invariants, running time excludes
-	// delays in waking the process. Otherwise each late timer could end one stall and begin the next, and back-to-back
-	// stalls would exceed the client's slack.
+	// cooldown is the time left until another stall may begin.
+	//
+	// If the simulator wakes the process late, the extra delay does not count toward the cooldown, just as it does not
+	// count against the client in timing checks. Otherwise one late timer could use up the whole cooldown, and
+	// back-to-back stalls would make a correct client look too slow.
 	cooldown trace.Time
 }
 
@@ -89,8 +96,9 @@ func (s *scheduler) preempt(now trace.Time, where string) trace.Time {
 	return pause
 }
 
-// withinStall adjusts a sleep to end within the current stall, starting a new stall if one is due. Between stalls, the
-// sleep becomes a yield. Yields and brief pauses are returned unchanged.
+// withinStall shortens a sleep so that it ends within the current stall, starting a new stall if one is due. Sleeping
+// is not allowed between stalls, so at those times the sleep is replaced by a yield. Yields and brief pauses are
+// returned unchanged.
 func (s *scheduler) withinStall(now, pause trace.Time) trace.Time {
 	if pause <= briefPause {
 		return pause
@@ -105,8 +113,8 @@ func (s *scheduler) withinStall(now, pause trace.Time) trace.Time {
 	return -1
 }
 
-// withPauses increases a client's slack to cover scheduler delays. It allows for two stalls: one before the client
-// starts a wait and one after the wait ends.
+// withPauses increases a client's allowed reaction time (its slack) to cover the delays the scheduler adds. It allows
+// for two stalls, because a client can be delayed once before it starts waiting and again after the wait ends.
 func withPauses(t trace.Traits) trace.Traits {
 	t.Slack = cmp.Or(t.Slack, trace.DefaultSlack) + 2*stallLength
 	return t

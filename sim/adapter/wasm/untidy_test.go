@@ -22,7 +22,9 @@ func logOf(t *testing.T, c adapter.Client, f fault.Fault, inputs ...adapter.Inpu
 		f = fault.None
 		return true
 	}
-	require.NoError(t, c.Start(0, &adapter.Setup{Addrs: []string{"a:1"}, Source: &choice.Replay{}, MaybeInject: maybeInject}))
+	require.NoError(t, c.Start(0, &adapter.Setup{
+		Addrs: []string{"a:1"}, Source: &choice.Replay{}, MaybeInject: maybeInject,
+	}))
 	for _, in := range inputs {
 		_, err := c.Step(time.Second, &in)
 		require.NoError(t, err)

@@ -1,7 +1,7 @@
 package choice
 
-// Branch is a [Source] that replays a recorded prefix and then draws at random. Draws from the [Scenario] stream are
-// never random: they return 0 if they are missing from the prefix.
+// Branch is a [Source] that replays the beginning of a recorded run and then continues at random. The run's
+// configuration stays the same: a draw from the [Scenario] stream returns its recorded value, or 0 if it has none.
 type Branch struct {
 	prefix Replay
 	rest   Seeded

@@ -26,8 +26,9 @@ const (
 type Label struct {
 	Stream Stream
 	Name   string // "component.decision", such as "net.split"; unique in the program
-	// Probability is the chance, out of ProbOne, that a random source returns a nonzero value. All nonzero values are
-	// equally likely. If Probability is zero, the draw is uniform over all values. Other sources ignore it.
+	// Probability is the chance of drawing a nonzero value, as a fraction of ProbOne. All nonzero values are equally
+	// likely. If Probability is zero, the draw is uniform over all values. Sources that are not random, such as Replay,
+	// ignore this field.
 	Probability uint16
 }
 
@@ -36,8 +37,9 @@ const ProbOne = 1 << 15
 
 // A Source supplies the draws of a simulation.
 type Source interface {
-	// Choose returns a value in [0, n). It panics if n < 1. By convention 0 is the minimal value: no fault, the
-	// shortest delay, the earliest event. A call with n == 1 is not recorded and does not affect later draws.
+	// Choose returns a value in [0, n). It panics if n < 1. By convention, 0 selects the simplest option, such as no
+	// fault, the shortest delay or the earliest event. A call with n == 1 is not recorded and does not affect later
+	// draws.
 	Choose(label Label, n int) int
 }
 

@@ -2,11 +2,12 @@ package choice
 
 import "math/bits"
 
-// Generator is Blackman and Vigna's xoshiro256** 1.0. A copy produces the same sequence as the original. It must be
-// seeded with Reset before use.
+// Generator is a pseudo-random number generator that implements Blackman and Vigna's xoshiro256** 1.0. It must be
+// seeded with Reset before use. A copy produces the same sequence as the original.
 //
-// It stands in for math/rand/v2, which simulation packages may not import because its top-level functions are seeded
-// at random. Changing the algorithm changes the meaning of every seed.
+// Simulation packages use Generator because they are not allowed to import math/rand/v2, whose randomly seeded
+// top-level functions would make runs irreproducible. Changing the algorithm would change the run that each seed
+// produces.
 type Generator struct{ s [4]uint64 }
 
 // Reset seeds g with four outputs of SplitMix64, as the authors of xoshiro256** recommend.

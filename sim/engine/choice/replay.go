@@ -6,8 +6,10 @@ import (
 	"strings"
 )
 
-// A Draw records one call to [Source.Choose]. The zero Draw matches any label and yields 0. It represents a recording's
-// trailing zeros, whose labels the text format omits.
+// A Draw records one call to [Source.Choose].
+//
+// During replay, the zero Draw matches any label and yields 0. [ParseText] uses it for the zeros at the end of a
+// recording, because the text format does not store their labels.
 type Draw struct {
 	Name  string // the label's name
 	N     int    // number of possible values, at least 2
@@ -44,12 +46,14 @@ func (r *Recorder) Choose(label Label, n int) int {
 // Replay is a [Source] that repeats recorded draws. The zero value always returns 0.
 //
 // Draws from the [Scenario] stream come first, occur at most once each, and are matched by name. All other draws are
-// matched in order. While recorded draws remain, a label that appears nowhere in the recording yields 0 and does not
-// count as a mismatch. This keeps recordings valid when new draws are added to the simulator.
+// matched in order.
+//
+// Old recordings should stay valid when new kinds of draws are added to the simulator. Replay therefore returns 0 for a
+// label that appears nowhere in the recording. This counts as a mismatch only if the recording is exhausted.
 //
 // The first mismatch is saved as a [Divergence]. Replay then tries to resynchronize: for each draw, it looks a short
-// distance ahead for a recorded draw with the same name. It returns that value, clamped to the requested range, or 0 if
-// there is no match.
+// distance ahead for a recorded draw with the same name. It returns the recorded value, clamped to the requested range,
+// or 0 if there is no match.
 type Replay struct {
 	draws        []Draw
 	scenarioLen  int      // number of leading draws that belong to the Scenario stream
@@ -74,8 +78,8 @@ func ScenarioDraws(draws []Draw) int {
 	return len(draws)
 }
 
-// lookahead is how many draws a diverged Replay searches for a matching name. It covers a few steps; a match further
-// ahead probably belongs to an unrelated event.
+// lookahead is the number of recorded draws that Replay searches for a matching name after a mismatch. It is limited to
+// a few simulation steps' worth, because a match further ahead probably belongs to an unrelated event.
 const lookahead = 24
 
 // Reset starts a replay. It retains draws without copying them.

@@ -7,9 +7,11 @@ import (
 	"strings"
 )
 
-// AppendText appends draws to dst, one "name value/n" per line. Consecutive identical draws share a line that ends with
-// a repeat count. To save space, [Scenario] draws with value 0 are omitted and trailing zeros are reduced to a count,
-// which is all that a [Replay] needs:
+// AppendText appends the text encoding of draws to dst. Each line has the form "name value/n", followed by a repeat
+// count if the same draw occurs several times in a row.
+//
+// To save space, the encoding leaves out details that a [Replay] does not need. [Scenario] draws with value 0 are
+// omitted, and the zeros at the end of the recording are reduced to a count. For example:
 //
 //	scenario.nodes 2/5
 //	clock.next 0/2 x14

@@ -12,16 +12,16 @@ const (
 	million  = 1_000_000
 )
 
-// Local is the clock of one process, with its own offset and drift. It is monotonic between jumps and may be copied.
-// The zero value shows global time.
+// Local is the clock of one process, with its own offset and drift. It never goes backward except through Jump. A Local
+// may be copied. The zero value is a clock that matches global time.
 type Local struct {
 	origin Time  // global time of the last jump
 	base   Time  // clock reading just after the last jump
 	ppm    int64 // drift in parts per million; positive is fast
 }
 
-// NewLocal returns a clock that reads offset at global time 0 and runs fast by ppm parts per million, or slow if ppm is
-// negative. It panics if |ppm| > 500,000 or |offset| > 18 years.
+// NewLocal returns a clock with the given initial offset from global time and the given drift in parts per million. A
+// positive drift makes the clock run fast. NewLocal panics if |ppm| > 500,000 or |offset| > 18 years.
 func NewLocal(offset Time, ppm int64) Local {
 	if ppm < -maxPPM || ppm > maxPPM {
 		panic(fmt.Sprintf("clock: drift of %d ppm is out of range", ppm))
@@ -36,8 +36,8 @@ func checkReading(t Time) {
 	}
 }
 
-// Local returns the clock's reading at the given global time. It panics if global precedes the last jump or exceeds
-// about 18 years.
+// Local returns the clock's reading at the given global time. It panics if that time is before the last jump or more
+// than about 18 years into the simulation.
 func (l *Local) Local(global Time) Time {
 	elapsed := global - l.origin
 	if elapsed < 0 || global > maxLocal {
@@ -52,8 +52,9 @@ func (l *Local) Local(global Time) Time {
 	return l.base + elapsed/million*rate + elapsed%million*rate/million
 }
 
-// Global is the inverse of Local: it returns the earliest global time, not before the last jump, at which the clock
-// reads at least local. It assumes no further jumps, and returns Never if local > 18 years.
+// Global is the inverse of Local. It returns the global time at which the clock reaches the given reading, assuming no
+// further jumps. If the last jump left the clock at or past that reading, Global returns the time of the jump. It
+// returns Never for readings beyond about 18 years.
 func (l *Local) Global(local Time) Time {
 	if local <= l.base {
 		return l.origin
@@ -70,8 +71,8 @@ func (l *Local) Global(local Time) Time {
 	return l.origin + ahead/rate*million + (ahead%rate*million+rate-1)/rate
 }
 
-// Jump moves the clock forward at global time now, or backward if by is negative. It panics if the new reading is
-// outside ±18 years.
+// Jump adjusts the clock by the given amount, which may be negative. The now argument is the current global time. Jump
+// panics if the new reading is outside ±18 years.
 func (l *Local) Jump(now, by Time) {
 	base := l.Local(now) + by
 	checkReading(base)
@@ -79,8 +80,8 @@ func (l *Local) Jump(now, by Time) {
 	l.origin = now
 }
 
-// AppendState appends the canonical encoding of l at global time now. Clocks with equal encodings advance identically.
-// The reading is omitted because processes use only differences between readings.
+// AppendState appends the canonical encoding of the clock at the given global time. Clocks with equal encodings advance
+// identically. The encoding omits the current reading because processes use their clocks only to measure elapsed time.
 func (l *Local) AppendState(now Time, dst []byte) []byte {
 	dst = binary.AppendVarint(dst, l.ppm)
 	phase := (now - l.origin) % million * (million + Time(l.ppm)) % million // sub-nanosecond part of the reading

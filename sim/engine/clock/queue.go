@@ -11,8 +11,8 @@ import (
 // MaxSlots is the maximum number of slots in a [Queue].
 const MaxSlots = 8192
 
-// defaultInstants is the default number of instants per window that [Queue.Take] chooses from: few enough to
-// enumerate, yet enough to interleave overlapping windows.
+// defaultInstants is the default number of points in a time window at which [Queue.Take] can schedule an event. It is
+// small enough for an exhaustive search, but large enough to let events with overlapping windows interleave.
 const defaultInstants = 8
 
 var (
@@ -20,11 +20,11 @@ var (
 	labelInstant = choice.Label{Stream: choice.Schedule, Name: "clock.instant"}
 )
 
-// Queue is the event queue of a simulation. It has a fixed number of slots, whose meaning is up to the caller. A slot
-// is either idle or armed with a time window within which it must be taken.
+// Queue is the event queue of a simulation. It has a fixed number of slots, each of which represents an event defined
+// by the caller. A slot is either idle or armed. An armed slot has a time window in which its event must occur.
 //
-// Unlike a priority queue, a Queue does not order events in advance. Take draws both the next slot and its instant, so
-// every order that the windows allow is reachable.
+// Unlike a priority queue, a Queue does not order events in advance. Instead, Take asks a [choice.Source] which event
+// occurs next and when, so events can occur in any order that their windows allow.
 //
 // The zero Queue has no slots; call Reset before use.
 type Queue struct {
@@ -40,9 +40,11 @@ type entry struct {
 	id               int `state:"derived: Queue.position"`
 }
 
-// Reset initializes q with n idle slots, numbered from 0, and sets the time to 0. instants is the number of evenly
-// spaced times per window that Take chooses from: 0 selects the default of 8, and 1 makes every event happen as early
-// as possible. Reset panics if either argument is negative or n > MaxSlots.
+// Reset initializes q with n idle slots, numbered from 0, and sets the time to 0. It panics if either argument is
+// negative or n > MaxSlots.
+//
+// Take schedules each event at one of several evenly spaced points in the event's window. The instants argument sets
+// the number of points. A value of 0 selects the default of 8, and 1 makes every event happen as early as possible.
 func (q *Queue) Reset(n, instants int) {
 	if min(n, instants) < 0 || n > MaxSlots {
 		panic("clock: number of slots or instants is out of range")
@@ -64,8 +66,8 @@ func (q *Queue) Instants() int { return q.instants }
 // Len returns the number of slots, armed or idle.
 func (q *Queue) Len() int { return len(q.position) }
 
-// Set arms slot id with the window [earliest, latest], replacing any previous window. Times in the past are treated as
-// now. It panics if latest is before earliest or is Never.
+// Set arms the given slot with the window [earliest, latest], replacing any previous window. Times in the past are
+// clamped to the current time. Set panics if latest < earliest or latest == Never.
 func (q *Queue) Set(id int, earliest, latest Time) {
 	if latest < earliest || latest == Never {
 		panic("clock: window is empty or unbounded")
@@ -137,8 +139,8 @@ func (q *Queue) bounds() (deadline, opens Time) {
 	return deadline, opens
 }
 
-// chooseSlot draws one of the slots whose windows open by deadline. The first loop is branch-free because it is on the
-// hot path and its comparisons are unpredictable.
+// chooseSlot picks one of the slots whose windows open no later than the deadline. The first loop avoids branches
+// because it is on the hot path and the CPU would often mispredict them.
 func (q *Queue) chooseSlot(src choice.Source, deadline, opens Time) int {
 	opens = max(opens, q.now) // all windows that are already open tie for first
 	late := 0

@@ -24,9 +24,9 @@ func (s *Server) commit(now clock.Time, n int16, p *Proposal) (denied bool) {
 	return s.commitAcquire(now, n, p)
 }
 
-// regrant handles p if it repeats an acquire by the lock's holder or a waiter, and reports whether it did. A holder
-// receives the same token again, with no lease extension. A waiter keeps its position in the queue, and its reply will
-// be sent on p's connection.
+// regrant handles a repeated acquire, whose owner already holds the lock or is waiting for it. A holder receives the
+// same token again, with no lease extension. A waiter keeps its position in the queue, but will receive its reply on
+// the connection that carried the new request. regrant returns false if p is not a repeated acquire.
 func (s *Server) regrant(now clock.Time, n int16, p *Proposal) bool {
 	l := &s.Locks[p.Key]
 	if l.Held && l.Owner == p.Owner {
@@ -112,8 +112,8 @@ func (s *Server) Deny(n int16, op wire.Op, key int32, owner uint64, reply ReplyT
 	s.Reply(n, reply, key, wire.Message{Op: op, Owner: owner})
 }
 
-// Free ends the current grant of key, without granting the lock to a waiter. released distinguishes a release from an
-// expiry in the resulting event.
+// Free frees the lock with the given key, without granting it to the next waiter. The released argument is reported in
+// EventFreed: it is true for a release and false for an expired lease.
 func (s *Server) Free(n int16, key int32, released bool) {
 	l := &s.Locks[key]
 	token := l.Token

@@ -7,7 +7,7 @@
 //
 //   - Fencing tokens increase across all keys and are never reused (a-token).
 //   - A lease is granted as requested and never expires early, as measured by the leader's clock (a-lease).
-//   - Only the leader sends T, B and N, and only when it commits the request (a-final).
+//   - Only the leader replies "timed out", "busy" or "not found", and only when it commits the request (a-final).
 //   - An incomplete frame is never executed (a-line).
 //
 // The [Host] decides everything that the protocol leaves open. It must:
@@ -18,7 +18,7 @@
 //  3. Call CommitNext once for each EventProposed, immediately or later.
 //  4. When Deadline is reached, either call ExpireAll or call Expire until Expired returns 0. Leases and waits never
 //     expire on their own.
-//  5. Use a single monotonic global clock for all now arguments. Each node derives its local time from this clock.
+//  5. Use a single monotonic global clock for all "now" arguments. Each node derives its local time from this clock.
 //
 // In method signatures, n is an index into Server.Nodes, and c is a slot: an index into Server.Sessions.
 //

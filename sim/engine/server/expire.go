@@ -51,8 +51,8 @@ func (s *Server) Expired(now clock.Time) (n int) {
 	return n
 }
 
-// Expire expires the k-th lease or wait that is due, where 0 <= k < Expired(now). This lets the host choose the order
-// of expiry. If a wait expired, Expire returns the waiter and true.
+// Expire expires one of the leases and waits that are due. The host controls the order by choosing k, an index in [0,
+// Expired(now)). If k selects a wait, Expire returns the waiter that timed out and true.
 func (s *Server) Expire(now clock.Time, k int) (denied Waiter, wait bool) {
 	n := s.Leader
 	local := s.local(n, now)

@@ -8,12 +8,12 @@ import (
 // A Host provides a Server's environment. It maps keys to indexes, transports bytes, observes events, and makes the
 // decisions that the protocol leaves open. Its methods must not call back into the Server, except where noted.
 type Host interface {
-	// Resolve returns the index of m's key. It is called before the server handles each client message other than a
-	// keep-alive. Returning NoKey makes the server answer an acquire with an error and a release with not-found. The
+	// Resolve returns the index of m's key. The server calls it before handling each client message, except for
+	// keep-alives. If Resolve returns NoKey, an acquire gets an error and a release gets a "not found" reply. The
 	// result is ignored for digests and leader checks.
 	//
-	// On wire 0.4, Resolve is not called for key sets, and it may set m.Owner so that the host can recognize the
-	// request in later events and replies.
+	// Wire 0.4 requests have no owner, so Resolve may set m.Owner to let the host recognize the request in later events
+	// and replies. Resolve is not called for key set requests.
 	Resolve(c int32, m *wire.Message) (key int32)
 	// AppendKey appends the lock name for an index returned by Resolve.
 	AppendKey(dst []byte, key int32) []byte
@@ -23,14 +23,14 @@ type Host interface {
 	Decide(d Decision) bool
 	// TokenGap returns how many tokens to skip before the next grant.
 	TokenGap() uint64
-	// LeaseTime returns a grant's actual duration on the leader's clock, or clock.Never. For a correct server, it
-	// returns lease unchanged (assumption a-lease).
+	// LeaseTime returns how long a grant actually lasts on the leader's clock, or clock.Never if it never expires. To
+	// simulate a correct server, return the requested lease unchanged (assumption a-lease).
 	LeaseTime(token uint64, lease clock.Time) clock.Time
 
 	// Observe is called for each event. It may call CommitNext on EventProposed, and Propose on EventUnfinished.
 	Observe(e *Event)
-	// Reply sends the reply to a committed request on an open session; frame is the encoding of m. It may call
-	// Server.Close. It must not retain m or frame.
+	// Reply sends the reply to a committed request. Session c is open, and frame holds the encoding of m. Reply may
+	// call Server.Close, but must not retain m or frame.
 	Reply(c int32, m *wire.Message, frame []byte)
 	// Write is like Reply, but for all other frames.
 	Write(c int32, frame []byte)

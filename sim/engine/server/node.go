@@ -72,8 +72,8 @@ type Proposal struct {
 	Reply  ReplyTo
 }
 
-// Propose queues request m for commit on session c's node. key is the index of the request's lock. An overloaded node
-// may close the session instead; see RejectOverload.
+// Propose adds a request from session c to the node's queue of requests to commit. The key argument is the index of the
+// requested lock. An overloaded node may close the session instead; see RejectOverload.
 func (s *Server) Propose(c, key int32, m *wire.Message) {
 	sess := &s.Sessions[c]
 	n := &s.Nodes[sess.Node]
@@ -119,8 +119,11 @@ func (s *Server) CommitNext(now clock.Time, n int16) (p Proposal, denied bool) {
 	return p, s.commit(now, n, &p)
 }
 
-// StepDown turns node n into a follower. The node discards its proposals and redirects its clients; see KeepSession. On
-// wire 0.4, it answers the proposals as indeterminate and redirects its queued acquires; see CloseSilently.
+// StepDown turns node n into a follower and discards its uncommitted requests.
+//
+// On wire 0.3, the node redirects each client unless the host chooses KeepSession. On wire 0.4, the node replies
+// "indeterminate" to the discarded requests. It then redirects each queued acquire, unless the host chooses
+// CloseSilently for that session.
 func (s *Server) StepDown(n int16) {
 	node := &s.Nodes[n]
 	node.Leads = false
@@ -143,8 +146,8 @@ func (s *Server) StepDown(n int16) {
 // ClearLeader leaves the server without a leader. The deposed node still considers itself the leader until StepDown.
 func (s *Server) ClearLeader() { s.Leader = -1 }
 
-// BecomeLeader makes node n the leader. It inherits the committed state but not its predecessor's timers, so it
-// reschedules leases and waits as Options specifies.
+// BecomeLeader makes node n the leader. The new leader inherits the committed state but not its predecessor's timers,
+// so it sets new expiry times for all leases and waits. See Options.LeaseRestarts and Options.WaitRestart.
 func (s *Server) BecomeLeader(now clock.Time, n int16) {
 	s.Nodes[n].Leads = true
 	s.Nodes[n].KnownLeader = n
@@ -195,8 +198,9 @@ func (s *Server) SendNotices(n, leader int16) int {
 	return sent
 }
 
-// redirect points a follower's client to the leader, or sends an error. On wire 0.3, it usually closes the session. On
-// wire 0.4, it answers the request with the given ID.
+// redirect tells the client on session c which node is the leader. If the node does not know the leader or chooses to
+// hide it, the client gets an error instead. On wire 0.3, the session is then usually closed. On wire 0.4, the session
+// stays open and the reply applies only to the request with the given ID.
 func (s *Server) redirect(c int32, id uint64) {
 	n := s.Sessions[c].Node
 	leader := s.Nodes[n].KnownLeader

@@ -20,8 +20,9 @@ func (s *Server) Enqueue(w *Waiter) {
 	s.Queued++
 }
 
-// shortQueue is the longest queue whose head is removed by shifting the other elements down. Shifting preserves the
-// slice's capacity, which avoids allocations in simulations, but takes linear time. Longer queues are resliced.
+// shortQueue determines how dequeue removes the first waiter. In queues up to this length, it shifts the other waiters
+// down, which preserves the slice's capacity and avoids later allocations. Shifting takes linear time, so longer queues
+// are resliced instead.
 const shortQueue = 256
 
 // dequeue removes and returns the i-th waiter for key.

@@ -40,8 +40,8 @@ type Options struct {
 // A Server consists of nodes, their sessions, and the committed state. The committed state represents what a majority
 // of nodes has agreed on, and only the leader changes it.
 //
-// The exported fields are read-only, with these exceptions: to inject faults, a host may change Token and a node's
-// Up, KnownLeader, Leads, Defect and Clock.
+// The exported fields are read-only, except that a host may inject faults by changing Token or the following Node
+// fields: Up, KnownLeader, Leads, Defect and Clock.
 type Server struct {
 	Host     Host   `state:"own"` // must be set before Reset; CopyFrom does not copy it
 	Leader   int16  // the node that can commit, or -1
@@ -84,8 +84,8 @@ type Waiter struct {
 	excess uint32 // milliseconds by which the wait exceeds Options.WaitRestart
 }
 
-// Reset reinitializes s, reusing its memory. Afterwards all nodes are up with exact clocks, and there are no sessions,
-// grants or leader. Reset panics if o has no address or a negative limit.
+// Reset reinitializes the server, reusing its memory. Afterward, all nodes are up and their clocks match global time.
+// There is no leader, and there are no sessions or grants. Reset panics if o.Addrs is empty or any limit is negative.
 func (s *Server) Reset(o *Options) {
 	if len(o.Addrs) == 0 || min(o.Conns, o.Keys, o.ProposalsMax, o.QueueMax, o.WaitersMax) < 0 {
 		panic(fmt.Sprintf("server: invalid options: %d nodes, Conns %d, Keys %d, ProposalsMax %d, QueueMax %d, "+

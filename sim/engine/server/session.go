@@ -202,8 +202,8 @@ func (s *Server) sendLeader(c int32, op wire.Op, id uint64, leader int16) {
 	s.Send(c, &wire.Message{Op: op, ID: id, Slot: s.slot(leader), Text: s.text})
 }
 
-// reject answers a request with an error instead of executing it. On wire 0.3, errors do not identify a request, so
-// reject ignores id and closes session c. On wire 0.4, reason must be a valid error code.
+// reject answers a request with an error instead of executing it. On wire 0.3, an error applies to the whole session,
+// so reject ignores the request ID and closes the session. On wire 0.4, the reason must be a valid error code.
 func (s *Server) reject(c int32, id uint64, reason string) {
 	s.text = append(s.text[:0], reason...)
 	s.Send(c, &wire.Message{Op: wire.OpError, ID: id, Text: s.text})
@@ -212,8 +212,8 @@ func (s *Server) reject(c int32, id uint64, reason string) {
 	}
 }
 
-// sendError sends an error with the given reason and closes session c. On wire 0.4, the only session-level error is a
-// refused handshake, so in all other cases sendError just closes the session.
+// sendError sends an error with the given reason and closes session c. Wire 0.4 can express only one session-level
+// error, a refused handshake. For any other error on that wire, the session is closed without a message.
 func (s *Server) sendError(c int32, reason string) {
 	switch sess := &s.Sessions[c]; {
 	case !s.opts.Wire04:
@@ -224,8 +224,8 @@ func (s *Server) sendError(c int32, reason string) {
 	s.Close(c)
 }
 
-// Reply sends m as node n's reply to a committed request, or emits EventUnanswered if the connection has closed. It
-// sets m.Key to the name of key; NoKey stands for the leader check.
+// Reply sends node n's reply to a committed request. If the connection has closed, it emits EventUnanswered instead.
+// Reply fills in m.Key from the given key index, which must be NoKey when replying to a leader check.
 func (s *Server) Reply(n int16, to ReplyTo, key int32, m wire.Message) {
 	if key == NoKey {
 		s.key = append(s.key[:0], wire03.LeaderCheckKey...)

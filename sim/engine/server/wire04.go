@@ -7,9 +7,9 @@ import (
 	"ticketing/model/wire04"
 )
 
-// This file implements server behavior specific to wire 0.4. On that wire, a redirect (M) or error (E) answers a single
-// request and guarantees that it was not executed, so the session stays open. The guarantee holds even for queued
-// acquires because a new leader never inherits the queue.
+// This file implements server behavior specific to wire 0.4. On that wire, a redirect (M) or error (E) applies to a
+// single request, and the session stays open. Both replies guarantee that the request was not executed. It is safe to
+// send them even for a queued acquire, because a new leader never inherits the queue and so cannot grant it later.
 
 // slot returns the slot that identifies node n on the wire.
 func (s *Server) slot(n int16) uint8 { return wire04.Slot(int(n), len(s.Nodes)) }
@@ -25,8 +25,9 @@ func (s *Server) challenge04(c int32, nonce []byte) {
 	s.Send(c, &wire.Message{Op: wire.OpChallenge, Slot: slot, Text: padded[:]})
 }
 
-// loseQueued removes every queued acquire whose session is closed or whose node satisfies lost. Open sessions record
-// the removed request IDs so that redirectLost can answer them.
+// loseQueued drops queued acquires after a leader change. An acquire is dropped if its session is closed, or if the
+// callback returns true for the session's node. If the session is still open, the request ID is saved so that
+// redirectLost can send a reply later.
 func (s *Server) loseQueued(lost func(n int16) bool) {
 	s.dequeueFunc(func(w Waiter) bool {
 		if s.reachable(w.Reply) {

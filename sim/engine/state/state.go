@@ -29,8 +29,8 @@ package state
 
 import "encoding/binary"
 
-// Resize returns s with length n. Elements within the old capacity keep their values, so that buffers they own can be
-// reused; any others are zero.
+// Resize returns s resized to length n. Elements within the old capacity are not cleared, so the caller can reuse any
+// buffers they hold. Elements beyond the old capacity are zero.
 func Resize[E any](s []E, n int) []E {
 	if n <= cap(s) {
 		return s[:n]
@@ -67,8 +67,8 @@ func (e *Encoder) Bytes(b []byte) {
 	e.Dst = append(e.Dst, b...)
 }
 
-// Clear empties m and returns it, or returns a new map if m is nil or large. Large maps are not reused because clearing
-// a map takes time proportional to its peak size, so one long run would slow down every later run.
+// Clear returns an empty map, reusing m unless it is nil or large. Clearing a map takes time proportional to its peak
+// size, so reusing a map that grew large in one run would slow down every later run.
 func Clear[M ~map[K]V, K comparable, V any](m M) M {
 	if m == nil || len(m) > 256 {
 		return M{}

@@ -16,8 +16,8 @@ import (
 	"ticketing/sim/simtest/long"
 )
 
-// TestWarmClusterAllocatesNothing runs the same seeds twice. The second time all buffers are large enough, so the only
-// allocations are copies of the key of an unmatched grant: one to look it up, and one for the lane.
+// TestWarmClusterAllocatesNothing runs the same seeds twice. By the second pass, all buffers are large enough. The only
+// remaining allocations are two copies of each unmatched grant's key: one for the lookup and one for the release lane.
 func TestWarmClusterAllocatesNothing(t *testing.T) {
 	c := cluster.New(core.Default)
 	var rec recorder.Recorder

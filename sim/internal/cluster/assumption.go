@@ -10,8 +10,8 @@ import (
 	"ticketing/sim/engine/server"
 )
 
-// This file implements the faults for the checker self-test, which make the server deliberately violate an assumption
-// in client/PROTOCOL.md. Only dedicated scenarios enable them; in other runs, these functions have no effect. The
+// This file implements the checker self-test's faults. Each one makes the server violate an assumption in
+// client/PROTOCOL.md, to verify that the invariant checker notices. Only dedicated scenarios enable these faults. The
 // assumptions are:
 //
 //   - a-token: tokens strictly increase and are never reused.
@@ -19,8 +19,8 @@ import (
 //   - a-final: T (timed out), B (busy) and N (not found) replies are final, and T is never sent before the wait ends.
 //   - a-line: an incomplete frame is never executed.
 //
-// It is an internal error for the invariants to miss one of these faults, so each is injected only when it is certain
-// to violate its assumption, whatever the client does next.
+// If a fault is injected and the checker finds nothing, the simulator reports an internal error. A fault is therefore
+// injected only when it is certain to cause a violation, no matter what the client does next.
 
 // selfTest holds the server state for the checker self-test's faults. Model checker scopes never enable these faults.
 type selfTest struct {
@@ -29,9 +29,9 @@ type selfTest struct {
 	deniedOwner  uint64 // the owner of the acquire that was denied and queued
 }
 
-// drawLostTokens returns how far the leader rewinds the token counter before a grant, as if restoring it from a stale
-// backup (TokenFromBackup, which violates a-token). A result of 1 reissues the latest token, and 0 means the fault was
-// not injected.
+// drawLostTokens implements the TokenFromBackup fault, in which the leader restores its token counter from a stale
+// backup and starts reusing tokens (assumption a-token). It returns how far to rewind the counter before the next
+// grant, or 0 if the fault does not occur. Rewinding by 1 reissues the latest token.
 func (s *servers) drawLostTokens() uint64 {
 	if s.server.Changes < 2 { // Changes counts elections. The first leader has no backup to restore.
 		return 0
@@ -40,8 +40,8 @@ func (s *servers) drawLostTokens() uint64 {
 		return 0
 	}
 	if s.server.Token != s.selfTest.lastToken {
-		// A forged reply advanced the counter past the latest grant. A rewound counter might still exceed every granted
-		// token, in which case no assumption would be violated.
+		// The counter has skipped ahead to avoid a forged token. Even after a rewind, the next token might be higher
+		// than all earlier grants, leaving the checker with no violation to detect.
 		return 0
 	}
 	if !s.maybeInject(fault.TokenFromBackup, noTarget) {
@@ -50,11 +50,11 @@ func (s *servers) drawLostTokens() uint64 {
 	return 1 + uint64(s.choose("assumption.backup", s.recentTokens()))
 }
 
-// recentTokens returns the number of recent tokens a fault can choose from when reusing one. This is the number of
-// grants so far, capped at 8, so the chosen token is always above FirstToken.
+// recentTokens returns how many recently granted tokens a fault can choose from when it reuses a token. This is the
+// number of grants so far, up to a maximum of 8.
 //
-// The number of grants is estimated from the counter, which advances by 1+TokenStep per grant. Random gaps and forged
-// replies also advance it, so a fault may choose a token that was never granted.
+// The number of grants so far is estimated from the token counter, which normally advances by 1+TokenStep per grant.
+// The counter sometimes skips further, so the fault may pick a token that was never granted.
 func (s *servers) recentTokens() int {
 	perGrant := 1 + s.p.Server.TokenStep
 	advanced := s.server.Token - s.p.Server.FirstToken
@@ -62,8 +62,8 @@ func (s *servers) recentTokens() int {
 	return int(min(grants, 8))
 }
 
-// maybeLoseGrants may make the incoming leader n free locks before their leases expire (GrantsLost, which violates
-// a-lease).
+// maybeLoseGrants implements the GrantsLost fault, in which the newly elected leader n forgets some of the held locks.
+// Those locks become free before their leases expire, violating the "a-lease" assumption.
 func (s *servers) maybeLoseGrants(n int16) {
 	for key := range s.server.Locks {
 		if s.leaseHasTimeLeft(s.server.Locks[key]) && s.maybeInject(fault.GrantsLost, noTarget) {
@@ -72,14 +72,14 @@ func (s *servers) maybeLoseGrants(n int16) {
 	}
 }
 
-// leaseHasTimeLeft reports whether l is held with enough time left that ending the lease now would violate a-lease. It
-// excludes the last tenth of the lease, because clock drift could explain a slightly early expiry.
+// leaseHasTimeLeft reports whether the lock is held and more than a tenth of its lease remains. Faults that end a lease
+// early need this margin, because a slightly early expiry is indistinguishable from normal clock drift.
 func (s *servers) leaseHasTimeLeft(l server.Lock) bool {
 	return l.Held && s.queue.Now()-l.Began < clock.Time(l.Lease)*clock.Millisecond*9/10
 }
 
-// jumpLeaderClock advances the leader's clock to the end of an active lease, making it expire immediately
-// (LeaseEndsEarly, which violates a-lease). It does nothing if there is no leader or no suitable lease.
+// jumpLeaderClock implements the LeaseEndsEarly fault. It moves the leader's clock forward so that an active lease
+// expires immediately, violating the "a-lease" assumption. It does nothing if there is no leader or no suitable lease.
 func (s *servers) jumpLeaderClock() {
 	n := s.server.Leader
 	key := slices.IndexFunc(s.server.Locks, s.leaseHasTimeLeft)
@@ -97,11 +97,12 @@ func (s *servers) jumpLeaderClock() {
 	s.armTimer()
 }
 
-// maybeQueueDenied may add a just-denied acquire to its lock's queue, so that it is granted later anyway
-// (GrantAfterDenial, which violates a-final). At most one such acquire is queued at a time.
+// maybeQueueDenied implements the GrantAfterDenial fault, which violates the assumption that denials are final
+// (a-final). It may put an acquire that was just denied into the lock's wait queue, so that the server grants it later
+// anyway. At most one such acquire is queued at a time.
 //
-// The fault is not recorded until noteGrant sees the grant. If the connection or the leader fails first, the acquire
-// may be dropped without violating any assumption.
+// The grant may never happen, because the connection or the leader can fail first. The fault is therefore recorded
+// later, by noteGrant.
 func (s *servers) maybeQueueDenied(key int32, owner uint64, lease uint32, reply server.ReplyTo) {
 	l := &s.server.Locks[key]
 	canWait := l.Held && len(l.Queue) < s.p.Server.QueueMax
@@ -117,8 +118,9 @@ func (s *servers) maybeQueueDenied(key int32, owner uint64, lease uint32, reply 
 	s.server.Enqueue(&server.Waiter{Key: key, Owner: owner, Lease: lease, Reply: reply, Ends: clock.Never})
 }
 
-// noteGrant records a grant's token, and injects GrantAfterDenial if the grant is for the acquire queued by
-// maybeQueueDenied. Call it before emitting the grant event, so that the fault precedes its effect in the trace.
+// noteGrant records the token of a new grant. If the acquire had previously been denied (see maybeQueueDenied),
+// noteGrant also records the GrantAfterDenial fault. Call it before emitting the grant event, so that the trace shows
+// the fault before its effect.
 func (s *servers) noteGrant(e *server.Event) {
 	s.selfTest.lastToken = e.Token
 	if s.selfTest.deniedQueued && s.selfTest.deniedOwner == e.Owner {
@@ -127,8 +129,8 @@ func (s *servers) noteGrant(e *server.Event) {
 	}
 }
 
-// LeaseTime returns how long a grant actually lasts: normally the requested lease, but forever under the LeaseNeverEnds
-// fault, which violates a-lease.
+// LeaseTime returns how long a grant actually lasts, which is normally the requested lease. The LeaseNeverEnds fault
+// makes the grant last forever, violating the "a-lease" assumption.
 func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
 	if s.maybeInject(fault.LeaseNeverEnds, noTarget) {
 		return clock.Never
@@ -136,8 +138,10 @@ func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
 	return lease
 }
 
-// maybeIgnoreRelease discards node n's oldest proposal if it would release a grant affected by LeaseNeverEnds, and
-// reports whether it did. A timely release would hide the fact that the lease never expires.
+// maybeIgnoreRelease keeps a lock from being released after the LeaseNeverEnds fault has given it an infinite lease. If
+// the lock were released in time, the checker could not tell that the lease would never have expired.
+//
+// If node n's oldest uncommitted request is such a release, maybeIgnoreRelease discards the request and returns true.
 func (s *servers) maybeIgnoreRelease(n int16) (ignored bool) {
 	p := &s.server.Nodes[n].Proposals[0]
 	if p.Op != wire.OpRelease || p.Key == server.NoKey { // A release with NoKey is a leader check.
@@ -151,9 +155,9 @@ func (s *servers) maybeIgnoreRelease(n int16) (ignored bool) {
 	return true
 }
 
-// maybeDenyAsOldLeader may make a deposed leader reply T (timed out) to the acquires it queued before newLeader was
-// elected (DenialByOldLeader). This violates a-final, because their waits have not expired and the new leader can still
-// grant them.
+// maybeDenyAsOldLeader implements the DenialByOldLeader fault, in which a deposed leader tells its waiting clients that
+// their acquires have timed out. In fact the acquires are still queued, and the new leader can grant them. This
+// violates the assumption that denials are final (a-final).
 func (s *servers) maybeDenyAsOldLeader(newLeader int16) {
 	if !s.enabled(fault.DenialByOldLeader) {
 		return
@@ -174,9 +178,9 @@ func (s *servers) maybeDenyAsOldLeader(newLeader int16) {
 	}
 }
 
-// maybeGrantAsOldLeader may make the deposed leader n grant its oldest pending request (GrantByOldLeader), and reports
-// whether it did. The grant is never committed, so the real leader can give the lock to another owner before the lease
-// ends, violating a-lease.
+// maybeGrantAsOldLeader implements the GrantByOldLeader fault and reports whether the fault occurred. The deposed
+// leader n grants its oldest pending acquire without committing it. The real leader knows nothing about this grant and
+// may give the lock to someone else before the lease ends, violating the "a-lease" assumption.
 func (s *servers) maybeGrantAsOldLeader(n int16) (granted bool) {
 	p := s.server.Nodes[n].Proposals[0]
 	if p.Op != wire.OpAcquire {
@@ -197,16 +201,17 @@ func (s *servers) maybeGrantAsOldLeader(n int16) (granted bool) {
 	return true
 }
 
-// maybeExecuteUnfinished may execute the partial frame left over when connection c ended (UnfinishedExecuted, which
-// violates a-line). The frame must be exactly one byte short of a valid request for one of the workload's keys.
+// maybeExecuteUnfinished implements the UnfinishedExecuted fault. Connection c has ended in the middle of a request,
+// and the leader may execute the request anyway, violating the "a-line" assumption. The fault applies only if exactly
+// one byte is missing and the completed request names one of the workload's keys.
 func (s *servers) maybeExecuteUnfinished(c int32, partial []byte) {
 	session := &s.server.Sessions[c]
 	if !s.enabled(fault.UnfinishedExecuted) || !s.server.Nodes[session.Node].Leads {
 		return
 	}
 
-	// On wire 0.3, the missing byte is a line feed. On wire 0.4, it is the last byte of the key, so assume the request
-	// is for the workload's first key.
+	// Supply the missing byte. A wire 0.3 request always ends with a line feed. A wire 0.4 request ends with its key,
+	// so guess that the client was sending the workload's first key.
 	s.scratch = append(s.scratch[:0], partial...)
 	s.scratch = append(s.scratch, s.dialect.lastByte(s.p.Keys[0]))
 	request := &s.parsed

@@ -7,9 +7,11 @@ import (
 	"ticketing/sim/engine/server"
 )
 
-// A minority of the nodes may fail permanently. A broken node is never elected and stays broken between fault bursts,
-// so a client that keeps returning to it makes no progress. (The liveness mode of TigerBeetle's simulator serves the
-// same purpose.) A broken node keeps its sockets open unless it is down.
+// This file implements permanent failures of a minority of the nodes. Like the liveness mode of TigerBeetle's
+// simulator, these failures test that the client makes progress even if some nodes never recover.
+//
+// A broken node is never elected and is not repaired when a fault burst ends, so the client has to find another node.
+// Unless its process has exited, the broken node keeps its sockets open.
 
 // A failureMode describes how a node is broken.
 type failureMode uint8
@@ -35,8 +37,8 @@ const (
 	leaderless // no_leader
 )
 
-// failureModes maps each failure mode to the fault reported in the trace and, if the node still responds, the
-// server.Defect that implements it.
+// failureModes gives the fault to report in the trace for each failure mode. For modes in which the node still
+// responds, it also gives the server.Defect that implements the behavior.
 var failureModes = [...]struct {
 	fault  fault.Fault
 	defect server.Defect
@@ -56,8 +58,8 @@ var failureModes = [...]struct {
 // frozen reports whether b is one of the three frozen modes.
 func (b failureMode) frozen() bool { return failureModes[b].fault == fault.SilentNode }
 
-// breakFollowers breaks ServerParams.BrokenNodes randomly chosen followers. It is called at the start of a run, after
-// the first leader is chosen.
+// breakFollowers makes randomly chosen followers fail permanently. It is called at the start of a run, after the first
+// leader is chosen. ServerParams.BrokenNodes specifies the number of followers.
 func (s *servers) breakFollowers() {
 	isWorkingFollower := func(n int) bool { return int16(n) != s.server.Leader && s.broken[n] == notBroken }
 	for range s.p.Server.BrokenNodes {
@@ -115,8 +117,9 @@ func (s *servers) breakNode(n int16, b failureMode) {
 	}
 }
 
-// drawFailureMode picks a random failure mode for the next node to break. To simulate correlated failures, it reuses an
-// already broken node's mode half the time. It returns notBroken if every mode is disabled.
+// drawFailureMode picks a random failure mode for a node that is about to break, or returns notBroken if every mode is
+// disabled. If another node is already broken, its mode is reused half the time to simulate failures with a common
+// cause.
 func (s *servers) drawFailureMode() failureMode {
 	earlier := slices.Max(s.broken[:]) // notBroken is the lowest value, so Max finds a broken node's mode, if any.
 	if earlier != notBroken && s.choose("server.common-cause", 2) == 1 {
@@ -126,8 +129,8 @@ func (s *servers) drawFailureMode() failureMode {
 	allowed := func(b int) bool {
 		f := failureModes[b].fault
 		if s.p.FirstCall && f.Row().PassesLeaderCheck {
-			// This run requires the first acquire to succeed, but even a correct client would send it to a broken node
-			// that passes the leader check.
+			// In this run, the client's first acquire must succeed. Exclude modes in which the broken node looks like a
+			// working leader, because even a correct client could send the acquire there.
 			return false
 		}
 		return s.enabled(f)
@@ -139,8 +142,9 @@ func (s *servers) drawFailureMode() failureMode {
 	return failureMode(b)
 }
 
-// noteBrokenNode re-emits a broken node's fault event when a client dials it on connection c, so that an excerpt from a
-// long trace still shows why the connection failed. The event does not count as a new fault.
+// noteBrokenNode is called when a client dials connection c. If the target node is broken, its fault event is emitted
+// again, so that an excerpt from a long trace still shows why the connection failed. The event does not count as a new
+// fault.
 func (s *servers) noteBrokenNode(c int32) {
 	at := s.atConn(c)
 	if b := s.broken[at.node]; b != notBroken {
@@ -149,9 +153,9 @@ func (s *servers) noteBrokenNode(c int32) {
 	}
 }
 
-// chooseRedirectTargets updates where misleading nodes redirect their clients after node n breaks. If n is misleading,
-// it points to a random node. If another node is already misleading, that node and n point to each other instead, so
-// two misleading nodes form a redirect loop.
+// chooseRedirectTargets decides where nodes in the "misleading" failure mode redirect their clients. It is called when
+// node n breaks. A misleading node starts out with a random target. If another node breaks later, the two are pointed
+// at each other, creating a redirect loop when both are misleading.
 func (s *servers) chooseRedirectTargets(n int16) {
 	if s.broken[n] == misleading {
 		s.server.Nodes[n].KnownLeader = int16(s.choose("server.misled-to", s.p.Nodes))

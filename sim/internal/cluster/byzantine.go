@@ -91,8 +91,8 @@ func (b *byzantine) hasToken() bool { return b.honest.Token != 0 }
 // answersRelease reports whether the honest reply is for a release or a leader check.
 func (b *byzantine) answersRelease() bool { return !b.hasOwner() }
 
-// canShare reports whether the honest reply is a grant whose token could also be sent to another acquire on the same
-// connection.
+// canShare reports whether sharedGrant can be used. The honest reply must be a grant, and another acquire must be
+// pending on the same connection.
 func (b *byzantine) canShare() bool {
 	_, _, ok := b.otherAcquire()
 	return ok && b.honest.Op == wire.OpGranted
@@ -107,9 +107,9 @@ func (b *byzantine) tamperWith(conn int32, honest []byte) {
 		if !b.p.Server.Wire04 {
 			breach("the server encodes a malformed frame")
 		}
-		// The wire 0.4 parser validates a reply against the latest request with the same ID, so it rejects even an
-		// honest grant if the client has since reused the ID for a release. With no parsed reply to tamper with, send
-		// the original.
+		// On wire 0.4, even an honest reply can fail to parse. For example, if the client has reused an acquire's ID
+		// for a release, the parser rejects the grant as the wrong kind of reply. Tampering requires a parsed reply, so
+		// send this one unchanged.
 		b.writeHonest()
 		return
 	}
@@ -127,8 +127,8 @@ func (b *byzantine) tamper03() {
 	b.apply(tamperings[:], b.chooseTampering())
 }
 
-// apply tampers with the reply using all[i], or its fallback if that entry does not apply. It sends the reply unchanged
-// if i is -1 or the selected entry's fault is disabled.
+// apply tampers with the reply as described by all[i]. If that entry is unsuitable for this reply, the entry's fallback
+// is used instead. The reply is sent unchanged if i is -1 or the selected fault is disabled.
 func (b *byzantine) apply(all []tampering, i int) {
 	if i < 0 {
 		b.writeHonest()
@@ -185,14 +185,15 @@ func oneOf[T any](b *byzantine, name string, options ...T) T {
 // injectHere counts f and records it in the trace as a fault on b.conn.
 func (b *byzantine) injectHere(f fault.Fault) { b.injectAt(f, b.servers.atConn(b.conn)) }
 
-// forgesOwners reports whether any reply-forging fault is enabled and has budget left. Only forged replies use a
-// client's firstOwner and lastOwner, so the state encoding omits those fields otherwise.
+// forgesOwners reports whether a node can still forge a reply in this run. If not, the model checker can ignore each
+// client's firstOwner and lastOwner fields, which are used only to build forgeries.
 func (e *env) forgesOwners() bool {
 	return e.enabled(fault.Tamper) || e.enabled(fault.ByzantineAfterDigest) || e.enabled(fault.Unsolicited)
 }
 
-// taint emits ReplyForged for each frame, telling the checkers that its token and owner were affected by a forgery so
-// that they do not blame the client for believing it. It also prevents the server from granting those tokens later.
+// taint tells the checkers that the tokens and owners in the given frames are involved in a forgery, so that the client
+// is not blamed for being misled. It emits a ReplyForged event for each frame and ensures that the server will not
+// grant the same tokens later.
 func (b *byzantine) taint(frames ...*wire.Message) {
 	for _, m := range frames {
 		b.skipToken(m.Token)
@@ -202,8 +203,8 @@ func (b *byzantine) taint(frames ...*wire.Message) {
 	}
 }
 
-// write sends out on b.conn, unless the session is closed. The caller builds out by appending to b.out, and write keeps
-// the buffer for reuse.
+// write sends the given bytes on b.conn, unless the node's end is closed. Callers should build the slice by appending
+// to b.out, because write saves it there for reuse.
 func (b *byzantine) write(out []byte) {
 	b.out = out[:0]
 	if b.servers.server.Sessions[b.conn].Open {
@@ -214,26 +215,26 @@ func (b *byzantine) write(out []byte) {
 // writeHonest sends the honest reply and nothing else.
 func (b *byzantine) writeHonest() { b.write(append(b.out, b.frame...)) }
 
-// writeBeforeHonest sends out and then the honest reply, in one write. The caller builds out by appending to b.out.
+// writeBeforeHonest is like write but appends the honest reply to the given bytes.
 func (b *byzantine) writeBeforeHonest(out []byte) { b.write(append(out, b.frame...)) }
 
-// writeForged sends b.forged instead of the honest reply. It taints both, because the client not only receives a false
-// reply but also misses the real one.
+// writeForged sends b.forged instead of the honest reply. Both replies are reported to the checkers, because the client
+// must not be blamed for believing the forgery or for missing the real reply.
 func (b *byzantine) writeForged() {
 	b.taint(&b.honest, &b.forged)
 	b.write(b.servers.server.Append(b.out, &b.forged))
 }
 
-// writeForgedBeforeHonest sends b.forged and then the honest reply. It taints both, because a client that believes the
-// first may disregard the second.
+// writeForgedBeforeHonest sends b.forged followed by the honest reply. Both replies are reported to the checkers,
+// because a client that believes the forgery may ignore the real reply.
 func (b *byzantine) writeForgedBeforeHonest() {
 	b.taint(&b.honest, &b.forged)
 	b.writeBeforeHonest(b.servers.server.Append(b.out, &b.forged))
 }
 
-// repeat sends the honest reply twice. A duplicate is normally still true and needs no taint. The exception is R
-// (released): the client could match the duplicate to a later release of the same token and wrongly conclude that the
-// later release freed the lock.
+// repeat sends the honest reply twice. Most duplicates tell the client nothing false, so they are not reported as
+// forgeries. A "released" reply is the exception. If the client releases the same token again, it could take the
+// duplicate as the reply and wrongly conclude that the second release freed the lock.
 func (b *byzantine) repeat() {
 	if b.honest.Op == wire.OpReleased {
 		b.taint(&b.honest)
@@ -247,8 +248,8 @@ func (b *byzantine) otherOwner() {
 	b.writeForged()
 }
 
-// otherKey sends the reply with a random workload key. If that happens to be the correct key, it substitutes a key the
-// workload never uses.
+// otherKey sends the reply with the wrong key. It picks one of the workload's keys at random, falling back to an unused
+// key if it happens to pick the correct one.
 func (b *byzantine) otherKey() {
 	b.field = append(b.field[:0], oneOf(b, "byzantine.key", b.p.Keys...)...)
 	if bytes.Equal(b.field, b.honest.Key) {
@@ -268,8 +269,8 @@ func (b *byzantine) otherToken() {
 	b.writeForged()
 }
 
-// otherOp sends the reply with the wrong result. It swaps timed-out with busy, and released with not-found. It turns a
-// grant into timed-out, busy or released.
+// otherOp sends the reply with the wrong result. It swaps "timed out" with "busy", and "released" with "not found". A
+// grant becomes "timed out", "busy" or "released".
 func (b *byzantine) otherOp() {
 	switch b.honest.Op {
 	case wire.OpGranted:
@@ -318,8 +319,8 @@ func (b *byzantine) otherAcquire() (key string, owner uint64, ok bool) {
 	return "", 0, false
 }
 
-// grantReleasedToken forges a grant of the token being released and sends it ahead of the release reply. The grant
-// usually carries one of the client's own owner IDs, so the client may mistake it for an orphan.
+// grantReleasedToken precedes a release reply with a forged grant for the token that was just released. The grant
+// usually carries an owner ID that the client generated, so it looks like a late reply to an abandoned acquire.
 func (b *byzantine) grantReleasedToken() {
 	b.forged.Op = wire.OpGranted
 	b.forged.Owner = b.issuedOwner()

@@ -11,10 +11,10 @@ import (
 // send, b.honest is their parsed form, and b.forged starts as a copy of b.honest. Output is built by appending to the
 // empty buffer b.out.
 //
-// Any forgery that a correct client might believe must be tainted (reported to the checkers), so that the client is not
-// blamed. Most frames in this file need no taint because they are invalid or match no request. To keep it that way,
-// forged IDs are always far from the IDs in use. A nearby ID could match a request the client is about to send, without
-// the checkers knowing.
+// If a correct client might believe a forged frame, the frame must be reported to the checkers (see taint) so that the
+// client is not blamed. Most frames in this file need not be reported, because they are invalid or match no request. To
+// ensure that they never match, made-up request IDs are always far from the IDs in use. A nearby ID could accidentally
+// match the client's next request and become a believable but unreported forgery.
 
 // tamperings04 lists the ways to tamper with a wire 0.4 reply. Replay files refer to entries by position, so the order
 // must not change.
@@ -99,8 +99,8 @@ func (b *byzantine) oversized04() {
 }
 
 // errorFirst04 precedes the reply with an error frame for the same request. The error code may be unknown or meant for
-// another kind of request. Both frames are tainted, because a valid error falsely tells the client that the request was
-// not executed.
+// another kind of request. If the code is valid, the client will wrongly believe that its request was not executed, so
+// the forgery is reported to the checkers.
 func (b *byzantine) errorFirst04() {
 	code := oneOf(b, "byzantine.code", wire04.CodeBadKey, wire04.CodeBadLease, wire04.CodeBadToken,
 		wire04.CodeBadKeySet, wire03.CodeNoLeader, "unknown")
@@ -114,8 +114,8 @@ func (b *byzantine) noticeFirst04() {
 	b.writeBeforeHonest04(wire.Message{Op: wire.OpNotice, Slot: wire04.Slot(node, b.p.Nodes)})
 }
 
-// foreignSlot precedes the reply with a leader notice or redirect that contains an unusable leader hint. The slot (wire
-// 0.4's node index) is out of range, is NoSlot, or points back to the sender.
+// foreignSlot precedes the reply with a leader notice or redirect that names no usable leader. Wire 0.4 identifies
+// nodes by slot number. The frame carries an out-of-range slot, NoSlot, or the sender's own slot.
 func (b *byzantine) foreignSlot() {
 	own := uint8(b.servers.server.Sessions[b.conn].Node)
 	slot := oneOf(b, "byzantine.foreign-leader", uint8(b.p.Nodes), wire04.NoSlot-1, wire04.NoSlot, own)

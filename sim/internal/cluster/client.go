@@ -10,9 +10,8 @@ import (
 	"ticketing/sim/engine/state"
 )
 
-// clients runs the client processes. It feeds each process its inputs, such as calls and received bytes, and performs
-// the resulting effects, such as dials and writes, on the simulated network. It emits an event for every input and
-// effect.
+// clients runs the client processes. It passes each process its inputs (calls, received bytes and so on) and carries
+// out the dials, writes and other effects that the process requests. Every input and effect is recorded as an event.
 //
 // Methods identify a client by its index c. Each start or restart of a client's process begins a new incarnation.
 type clients struct {
@@ -60,8 +59,8 @@ type client struct {
 	closing        bool       // Close was called
 	closed         bool       // Close has completed
 
-	// The first and most recent owner IDs written since the process started, used to forge grants. They are valid only
-	// if hasOwners is set.
+	// firstOwner and lastOwner are the first and most recent owner IDs that this process has sent. Byzantine nodes use
+	// them to forge plausible grants. They are valid only if hasOwners is set.
 	firstOwner, lastOwner uint64
 	hasOwners             bool
 }
@@ -110,8 +109,8 @@ func (cs *clients) start(c int) {
 	cl := &cs.all[c]
 	setup := cl.process.setup
 
-	// The client uses these callbacks during a step to ask how many bytes a send accepts, whether a transport fault
-	// occurs, and when to preempt. Creating them allocates, so reuse them across runs.
+	// The client uses these callbacks to consult the simulator in the middle of a step. Create them only once, to avoid
+	// allocating on every run.
 	if setup.Reserve == nil {
 		setup.Reserve = func(id trace.ConnID, size int) (int, trace.Time) { return cs.reserve(c, id, size) }
 		setup.MaybeInject = func(f fault.Fault, id trace.ConnID) bool { return cs.transportFault(c, f, id) }
@@ -162,8 +161,9 @@ func (cs *clients) step(c int) {
 	cs.leave()
 	cs.collect(c, err)
 
-	// When tracing, report any new orphans (grants the client will release because no caller wants them). Report them
-	// after the leading Return effects but before the first I/O, which might be the write that releases them.
+	// This step may have produced orphans: grants that the client must release because no caller wants them. In the
+	// trace, an orphan should appear before the write that releases it, so report orphans just before the step's first
+	// I/O effect.
 	orphansDue := cs.log.trace != nil
 	for i := range effects {
 		if orphansDue && effects[i].Kind != adapter.Return {
@@ -182,8 +182,8 @@ func (cs *clients) step(c int) {
 	cs.armTimer(c)
 }
 
-// collect gathers client c's log lines and self-reported failures after a call to Start or Step. If the call returned a
-// non-nil err, collect then ends the run.
+// collect gathers the log lines and failures that client c reported during a call to Start or Step. If that call
+// returned an error, collect also ends the run.
 func (cs *clients) collect(c int, err error) {
 	p := &cs.all[c].process
 	if p.logger != nil {
@@ -217,8 +217,8 @@ func (cs *clients) begin(kind trace.Kind, c int) *trace.Event {
 // local returns the current time on client c's clock.
 func (cs *clients) local(c int) clock.Time { return cs.all[c].clock.Local(cs.queue.Now()) }
 
-// armTimer schedules a tick for client c's requested wakeup time, as measured by its own clock. The tick may be up to
-// Params.TimerLag late.
+// armTimer schedules client c to be woken when its local clock reaches the time it requested. The wakeup may be late by
+// up to Params.TimerLag.
 func (cs *clients) armTimer(c int) {
 	cl := &cs.all[c]
 	if cl.wake == clock.Never {
@@ -256,8 +256,8 @@ func (cs *clients) perform(c int, e *adapter.Effect) {
 			cs.all[c].closed = true
 		}
 	case adapter.Read:
-		// One client thread read from the socket while another was preempted in a send. The bytes were already
-		// delivered, so just record the read.
+		// One of the client's threads read from the socket while another thread was preempted during a send. The
+		// simulator has already delivered the bytes, so it only needs to record the read in the trace.
 		cs.begin(trace.ReadWhilePreempted, c).Conn = e.Conn
 		cs.emit()
 	default:
@@ -337,8 +337,8 @@ func (cs *clients) encode(e *encoder) {
 		e.Dst = c.clock.AppendState(e.now, e.Dst)
 		e.Dst = cs.appendProcess(i, e.Dst)
 
-		// After a backward clock jump, a client may clamp time to the highest reading it has seen. It then encodes its
-		// timers relative to that reading, which hides how far off they really are, so encode the gap as well.
+		// If its clock jumps backward, a client may treat time as frozen until the clock catches up. This delays the
+		// client's timers by an amount that its own encoding does not show, so also encode how far behind the clock is.
 		behind := max(0, c.highestReading-cs.local(i))
 		e.Uint(uint64(behind), uint64(cs.incarnations[i]))
 		if cs.forgesOwners() {

@@ -17,7 +17,7 @@ import (
 	"ticketing/sim/spec"
 )
 
-// scripted is a client that reacts to its ticks alone, always in the same way. Its first tick comes at its start.
+// scripted is a client that returns the same effects on every tick. Its first tick fires as soon as it starts.
 type scripted struct {
 	effects []adapter.Effect
 	opened  []adapter.Effect // what it does when a dial succeeds
@@ -129,7 +129,7 @@ func TestClientThatCannotBeTested(t *testing.T) {
 	require.True(t, s.closed)
 }
 
-// Tags tie each acquire to the same call as the core does.
+// Tags must match each acquire request to the same call that the core reports.
 func TestTagsFindTheCall(t *testing.T) {
 	type opaque struct{ adapter.Client }
 	a := *core.Default

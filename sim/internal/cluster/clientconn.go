@@ -28,8 +28,8 @@ type clientConn struct {
 	writing bool // a write is in flight
 	ending  bool `state:"scratch"` // the client is about to be told that the connection has ended
 
-	// data aliases the client's buffer for the in-flight write, so that endWrite can check it was not modified. It is
-	// nil in a cloned cluster.
+	// data is the client's own buffer for the write in progress. It is kept so that endWrite can verify that the client
+	// did not modify it. In a cloned cluster, data is nil.
 	data []byte `state:"own"`
 
 	// outgoing buffers bytes for parsing, because a request can span writes and the network may accept only part of a
@@ -137,8 +137,8 @@ func (cl *client) freeConn() *clientConn {
 // network has run out of connections.
 func (cs *clients) dial(c int, e *adapter.Effect) {
 	cs.checkSpin(c)
-	// Report pending losses first. The network tracks them by connection index, so they would be attributed to the new
-	// connection if this dial reused an index.
+	// Report any bytes lost on earlier connections before dialing. The network records losses by connection index, and
+	// this dial may reuse an index, which would attribute the old losses to the new connection.
 	cs.emitLostBytes()
 	v := cs.begin(trace.DialStarted, c)
 	v.Conn = e.Conn
@@ -174,8 +174,8 @@ func (cs *clients) dial(c int, e *adapter.Effect) {
 	cs.servers.noteBrokenNode(int32(conn))
 }
 
-// refuse fails k's dial without involving the network. The client is notified in a later step, because it cannot accept
-// input while its effects are being performed.
+// refuse makes a dial fail without involving the network. The client is still in the middle of the step that requested
+// the dial and cannot accept input, so it is notified in a later step.
 func (cs *clients) refuse(c int, k *clientConn) {
 	k.refused = true
 	cs.armRefusal(c)
@@ -220,8 +220,9 @@ func (cs *clients) writable(c int, id trace.ConnID) *clientConn {
 	return k
 }
 
-// reserve implements [adapter.Setup.Reserve] for client c. It returns how many of the size bytes the network accepts,
-// for clients that need the count synchronously, as with send(2).
+// reserve implements [adapter.Setup.Reserve] for client c. Given the size of an upcoming write, it returns how many
+// bytes the network will accept. It exists for clients that need this count immediately, such as those that call
+// send(2).
 //
 // If every byte is accepted, the sending thread may be preempted long enough for the reply to arrive before the send
 // returns. This tests that the client is ready for a reply as soon as it sends the request.
@@ -240,8 +241,8 @@ func (cs *clients) reserve(c int, id trace.ConnID, size int) (accepted int, paus
 	return accepted, pause
 }
 
-// transportFault implements [adapter.Setup.MaybeInject] for client c. It randomly decides whether f occurs on the given
-// connection and, if so, records the fault. The client's adapter applies its effect.
+// transportFault implements [adapter.Setup.MaybeInject] for client c. It randomly decides whether fault f occurs on the
+// given connection and, if so, records it. The adapter is responsible for simulating the fault.
 func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) bool {
 	cs.leave() // This is a callback from the client into simulator code.
 	injected := cs.withStream(choice.Network).draws(f)
@@ -253,8 +254,8 @@ func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) bool {
 	return injected
 }
 
-// write starts a write for client c. It emits an event for each request the write completes and hands the bytes to the
-// network. The network reports how many bytes it accepted in a later step; see wrote.
+// write starts a write for client c. It emits an event for each request that ends in this write and hands the bytes to
+// the network. In a later step, the network reports how many bytes it accepted; see [clients.wrote].
 func (cs *clients) write(c int, e *adapter.Effect) {
 	k := cs.writable(c, e.Conn)
 	k.writing = true
@@ -271,8 +272,8 @@ func (cs *clients) write(c int, e *adapter.Effect) {
 	cs.net.Write(&cs.queue, cs.src, k.conn, network.Dialer, e.Data)
 }
 
-// close closes one of client c's connections, or aborts it if it is still dialing. The entry remains until the client
-// is told that the connection has ended.
+// close closes one of client c's connections, aborting the dial if necessary. The clientConn is not freed until the
+// client has been told that the connection has ended.
 func (cs *clients) close(c int, e *adapter.Effect) {
 	v := cs.begin(trace.ConnClosed, c)
 	v.Conn = e.Conn
@@ -355,8 +356,8 @@ func (cs *clients) endWrite(c int, k *clientConn, accepted int) {
 	k.data = nil
 }
 
-// keepOnly trims k.outgoing to [start, end) after a write, keeping the partial request that the next write must
-// complete. Bytes before start belong to complete requests, and bytes from end onward were not accepted.
+// keepOnly trims k.outgoing to the range [start, end). After a write, this range holds the partially sent request, if
+// any. Earlier bytes belong to requests that were sent in full, and later bytes were not accepted by the network.
 func (k *clientConn) keepOnly(start, end int) {
 	k.outgoing = append(k.outgoing[:0], k.outgoing[start:end]...)
 	k.carried = len(k.outgoing)
@@ -366,12 +367,13 @@ func (k *clientConn) keepOnly(start, end int) {
 // poison is the byte used to overwrite a read buffer after the client's step. No valid frame starts with it.
 const poison = 0xdb
 
-// KeepReads controls whether a client's read buffer stays intact after its step. By default the buffer is overwritten
-// immediately, to catch clients that retain it.
+// KeepReads controls whether received bytes remain valid after the client has processed them. By default the read
+// buffer is overwritten after each step, to catch clients that keep a reference to it.
 func (c *Cluster) KeepReads(keep bool) { c.clients.keepReads = keep }
 
-// received delivers bytes that arrived on k to client c. The client gets a copy, to protect the network's buffers. It
-// must not modify the copy or use it after the step, so received checks the copy for changes and then poisons it.
+// received delivers incoming bytes to client c, passing a copy to protect the network's buffers. The client must not
+// modify or retain the copy. To enforce this, the copy is checked for changes after the step and then overwritten with
+// garbage.
 func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte, last bool) {
 	cs.readReplies(c, k, offset, data)
 
@@ -396,8 +398,8 @@ func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte, la
 	}
 }
 
-// ended tells client c that connection k is gone. failed is true if the connection was refused or reset. A write still
-// in flight counts as fully accepted.
+// ended tells client c that connection k has ended. The failed flag indicates that the connection was refused or reset.
+// If a write is still in progress, all of its bytes are assumed to have been sent.
 func (cs *clients) ended(c int, k *clientConn, failed bool) {
 	k.ending = true
 	if k.writing {

@@ -48,8 +48,8 @@ func (c *Cluster) HasClientLogs() bool { return len(c.env.clientLogs.ranLast) > 
 // so far. Later lines still appear in the trace.
 func (c *Cluster) FreezeClientLogs() { c.env.clientLogs.frozen = true }
 
-// ClientLog returns the last n lines logged by the given clients up to and including step, oldest first. Only each
-// client's most recent 1,000 lines are available.
+// ClientLog returns the last n lines that the given clients logged at or before the given step, oldest first. The
+// cluster retains only the most recent 1,000 lines per client.
 func (c *Cluster) ClientLog(clients []int16, step int64, n int) []trace.LogLine {
 	var lines []trace.LogLine
 	for _, client := range clients {

@@ -39,8 +39,8 @@ func New(a *adapter.Adapter) *Cluster {
 	c := &Cluster{}
 	e := &c.env
 
-	// Components draw from separate random streams, with two exceptions. The nemesis and the Byzantine replies share
-	// the server's stream, and the clients use the clock stream because they draw clock offsets and drift.
+	// Each component makes its random choices from the stream assigned here. The nemesis and byzantine components share
+	// the server's stream. The clients component chooses clock offsets and drift, so it uses the clock stream.
 	c.servers = servers{
 		component: e.withStream(choice.Server),
 		net:       &c.net,
@@ -149,8 +149,8 @@ func (c *Cluster) Step() bool {
 	return c.step()
 }
 
-// step advances virtual time to the next slot in the event queue and runs the slot's action, or postpones the action if
-// its process is paused. It returns false if nothing is scheduled.
+// step advances virtual time to the next scheduled action and runs it. If the action belongs to a paused process, it is
+// postponed instead. step returns false if nothing is scheduled.
 func (c *Cluster) step() bool {
 	e := &c.env
 	id, ok := e.queue.Take(e.src)
@@ -174,8 +174,8 @@ func (c *Cluster) step() bool {
 
 // beginStep marks the start of a step. The step number matches the one shown in reports and traces; step 0 is setup.
 //
-// Do not rename or inline this function or rename its step parameter: the manual tells users to set a breakpoint here
-// with "break cluster.beginStep if step == 5".
+// The manual tells users to set a breakpoint with "break cluster.beginStep if step == 5". For that to work, the
+// function must not be inlined, and neither it nor its step parameter may be renamed.
 //
 //go:noinline
 func beginStep(e *env, step int64) {
@@ -201,8 +201,8 @@ func (c *Cluster) Listen(l Listener) {
 	c.env.log.listeners = append(c.env.log.listeners, l)
 }
 
-// SetTrace sets a function that receives every event after the invariant checker and the listeners. Passing nil
-// disables tracing.
+// SetTrace sets a function to be called for every event, after the invariant checker and the listeners have seen the
+// event. Passing nil disables tracing.
 func (c *Cluster) SetTrace(trace func(*trace.Event)) {
 	c.env.log.trace = trace
 }
@@ -223,8 +223,8 @@ func (c *Cluster) Steps() int64 { return c.env.log.step }
 // Hash returns a hash of the events since Reset. The same run produces the same hash on every platform.
 func (c *Cluster) Hash() uint64 { return c.env.log.hash }
 
-// SetProbes makes the cluster, its network and its clients record coverage probe hits in counts. Passing nil disables
-// counting. Reset and CopyFrom preserve the setting.
+// SetProbes sets the coverage counters used by the cluster, its network and its clients. Passing nil disables counting.
+// Reset and CopyFrom preserve the setting.
 func (c *Cluster) SetProbes(counts *probe.Counts) {
 	c.net.SetProbes(counts)
 	c.env.probes = counts
@@ -237,8 +237,8 @@ func (c *Cluster) SetProbes(counts *probe.Counts) {
 // Client returns the i'th instance of the client under test, for 0 <= i < Params.Clients.
 func (c *Cluster) Client(i int) adapter.Client { return c.clients.all[i].process.Client }
 
-// Deadlines returns each client's next wakeup time on its own clock, as last reported by its Deadline method. These are
-// timer deadlines, not call deadlines.
+// Deadlines returns the time at which each client next wants to be woken, as last reported by its Deadline method. Each
+// time is on that client's local clock. These are not the deadlines that callers pass to Acquire.
 func (c *Cluster) Deadlines() (all [trace.MaxClients]clock.Time) {
 	for i := range c.clients.all {
 		all[i] = c.clients.all[i].wake

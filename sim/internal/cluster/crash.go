@@ -57,8 +57,9 @@ func (n *nemesis) restartNode() {
 	n.net.SetListening(network.Host(node), true)
 }
 
-// crashClient kills a random client's process and restarts it immediately. Pending calls are lost, but the callers
-// carry on. It does nothing if the client is closing or has reached the trace's limit on restarts.
+// crashClient kills a random client's process and restarts it immediately. Pending calls are lost, and the workload
+// continues on the new process. A client is spared if it is closing or has already restarted the maximum number of
+// times.
 func (n *nemesis) crashClient() {
 	c := n.anyClient()
 	if n.clients.all[c].closing || n.incarnations[c]+1 >= trace.MaxIncarnations {

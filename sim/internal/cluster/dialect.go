@@ -14,8 +14,9 @@ type dialect struct {
 	// offset 0 is the handshake digest, and all later frames are requests.
 	parseRequest func(offset uint64, data []byte, m *wire.Message) (int, error)
 
-	// parseReply is like parseRequest but parses a node's byte stream, which starts with the challenge. For both
-	// formats, it fills in m's key, owner and address as they would appear on wire 0.3.
+	// parseReply is like parseRequest but parses the bytes sent by a node, where the first frame is the handshake
+	// challenge. Wire 0.4 replies carry no key, owner or address, so parseReply fills these in to make both formats
+	// look alike.
 	parseReply func(e *env, at framePosition, data []byte, m *wire.Message) (int, error)
 
 	// digest returns the correct response to a challenge. The shorter wire 0.4 digest is padded with zeros.
@@ -45,7 +46,9 @@ var dialect03 = dialect{
 		}
 		return wire03.ParseReply(data, m)
 	},
-	digest:        func(secret string, m *wire.Message) [wire03.DigestSize]byte { return wire03.Digest(secret, m.Text) },
+	digest: func(secret string, m *wire.Message) [wire03.DigestSize]byte {
+		return wire03.Digest(secret, m.Text)
+	},
 	lastByte:      func(string) byte { return lineFeed },
 	badChallenges: badChallenges03(),
 	tamper:        (*byzantine).tamper03,

@@ -24,8 +24,8 @@
 //
 //   - Sizes and limits are log-uniform. Most runs have 16 to 64 operations, 1 to 3 clients, and up to 8 callers and
 //     keys, so they take less than a millisecond and produce short counterexamples. One run in 22 has up to 16,384
-//     operations, 256 callers per client and 256 keys. Occasionally up to 1,536 callers start concurrently, and faults
-//     hit the write that carries all their requests.
+//     operations, 256 callers per client and 256 keys. Occasionally up to 1,536 callers start concurrently, so a fault
+//     in a single write can affect all of their requests.
 //   - Options: in 30% of runs, this module's client uses its default options, and faults last long enough to trigger
 //     the default timeouts. In the other runs it uses small tables and short timeouts.
 //   - Order: the leader may commit requests in any order, and a node may hold back a reply so that later replies
@@ -111,8 +111,8 @@
 //   - An incarnation is the lifetime of one client process, from start to crash. The cluster calls enter before running
 //     client code and leave afterward, so that it can tell client panics from its own.
 //   - Wherever a fault could occur, a random draw decides whether it does. Injecting a fault counts it and records it
-//     in the trace; the call site then applies its effect. The draws method only makes the draw, inject only injects,
-//     and maybeInject does both. Other methods whose names start with "maybe" usually act only if a fault occurs.
+//     in the trace; the call site then applies its effect. The maybeInject method both makes the draw and injects the
+//     fault. Other methods whose names start with "maybe" usually act only if a fault occurs.
 //   - A family is a fault with several variants, such as the different ways to tamper with a reply. When a family is
 //     injected, one variant is chosen and recorded in the trace.
 //   - Tainting a token or owner tells the checkers that a forged reply affected it, so that they do not blame the

@@ -43,8 +43,8 @@ type env struct {
 	event        trace.Event                     `state:"scratch"` // the event under construction; see begin
 }
 
-// A component is embedded in each part of a cluster to provide the shared env and a random stream. Each stream is an
-// independent sequence derived from the seed, so adding a draw to one stream does not affect the others.
+// A component gives each part of the cluster access to the shared env and to a random stream. The streams are derived
+// independently from the seed, so an extra draw from one stream does not affect the others.
 type component struct {
 	*env
 	stream choice.Stream
@@ -63,9 +63,11 @@ func (c component) chance(name string, prob uint16) bool {
 	return c.src.Choose(choice.Label{Stream: c.stream, Name: name, Probability: prob}, 2) == 1
 }
 
-// confirm gives the shrinker a way to skip an action. It always returns true in a seeded run, but it records a draw
-// that the shrinker can flip to false when minimizing a failure. For example, callers confirm each new round, which
-// lets the shrinker cut a long workload short. In a model checker scope, confirm returns true without drawing.
+// confirm marks an action as optional, so that the shrinker can drop it when minimizing a failing run. It normally
+// returns true, but the result is recorded as a random draw that the shrinker can change to false. For example, the
+// workload calls confirm before each acquire, which lets the shrinker end a long run early.
+//
+// During model checking, confirm returns true without recording a draw.
 func (c component) confirm(name string) bool { return c.p.IsScope() || c.chance(name, choice.ProbOne) }
 
 // chooseWhere returns a random i in [0, n) for which eligible(i) is true. If there is none, it returns -1 without
@@ -93,12 +95,14 @@ func (c component) chooseWhere(name string, n int, eligible func(i int) bool) in
 	}
 }
 
-// arm schedules a slot to fire after a delay within the given window.
+// arm schedules an event queue slot to fire after a random delay within the given window.
 //
-// To spread delays evenly, arm splits the window into equal parts and passes one random part to the queue. Passing the
-// whole window would make long delays rare: at each step the queue picks uniformly among the slots whose windows are
-// open, so in a busy cluster a slot with a window of 0 to 10 s would fire within a few steps. Scopes use a single part,
-// so that the model checker tries every ordering the window allows.
+// Passing the whole window to the queue would make long delays rare. At every step, the queue picks at random among the
+// slots that are eligible to fire, so in a busy cluster a slot with a window of 0 to 10 s would fire almost
+// immediately. To spread the delays evenly, arm divides the window into equal parts and passes the queue just one of
+// them.
+//
+// During model checking the window is not divided, so that every ordering it allows is explored.
 func (c component) arm(slot int, in Window) {
 	from, span := c.queue.Now()+in.Min, in.Max-in.Min
 	if span > 0 {
@@ -109,9 +113,8 @@ func (c component) arm(slot int, in Window) {
 	c.queue.Set(slot, from, from+span)
 }
 
-// expectWorkUntil records that the cluster may legitimately be busy until busyUntil, for example because of a new
-// acquire or a fault burst. It extends the quiescence deadline to at least Params.QuiescentIn after that time; see
-// Cluster.Overdue.
+// expectWorkUntil gives the run more time to finish, for example because a new acquire or fault burst has started. The
+// run will not be considered stuck before busyUntil plus Params.QuiescentIn; see Cluster.Overdue.
 func (e *env) expectWorkUntil(busyUntil clock.Time) {
 	e.quiescentBy = max(e.quiescentBy, busyUntil+e.p.QuiescentIn)
 }
@@ -129,6 +132,6 @@ func (e *env) drawDrift(bound int64) int64 {
 // clientHost returns the network host of a client. Clients are numbered after the nodes.
 func (e *env) clientHost(client int) network.Host { return network.Host(e.p.Nodes + client) }
 
-// Choose implements choice.Source. Clients draw through env instead of using the source directly, so that
+// Choose implements choice.Source by forwarding to the current source. Clients are given env as their source, so that
 // Cluster.SetSource also affects clients that are already running.
 func (e *env) Choose(l choice.Label, n int) int { return e.src.Choose(l, n) }

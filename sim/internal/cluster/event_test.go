@@ -25,7 +25,7 @@ func TestEveryKindHappens(t *testing.T) {
 	textsMax := long.N(300, math.MaxInt) // of each kind; checking a text takes much longer than simulating it
 	c := cluster.New(core.Default)
 
-	// Two kinds need a faulty client, one a client that cannot be closed, and one a run that is cut short.
+	// These kinds require a faulty client (the first two), a client without Close, or a run that is cut short.
 	rare := []trace.Kind{trace.MalformedRead, trace.AcquireRegranted, trace.ClientStopped, trace.BytesInFlight}
 	rare = append(rare, trace.ClientLogged, trace.ReadWhilePreempted) // The core has no log, and no threads.
 	var missing []trace.Kind

@@ -54,8 +54,8 @@ func (c *Cluster) Failures() []*trace.Failure {
 	return withFailure(all, c.env.ending.fatal)
 }
 
-// withFailure returns a copy of all with f inserted after any other failures from the same step. The slice must be
-// sorted by step. If f is nil, withFailure returns the slice unchanged.
+// withFailure inserts f into a copy of the given slice, which must be sorted by step. The new failure goes after any
+// others from the same step. If f is nil, the slice is returned unchanged.
 func withFailure(all []*trace.Failure, f *trace.Failure) []*trace.Failure {
 	if f == nil {
 		return all
@@ -112,8 +112,8 @@ func abandon(id, site, format string, args ...any) {
 // spinMax limits how many times a client may wake up or dial without virtual time advancing.
 const spinMax = 2000
 
-// spin counts a client's wakeups and dials at a single instant, to detect busy loops. It is left out of the state
-// encoding because the model checker detects such loops as cycles.
+// spin detects busy loops by counting how many times a client wakes up or dials without time advancing. The model
+// checker ignores this count, because it detects busy loops by noticing that a state repeats.
 type spin struct {
 	at    clock.Time
 	count int
@@ -132,15 +132,15 @@ func (cs *clients) checkSpin(c int) {
 	}
 }
 
-// Limits on a client's unanswered requests. unansweredPerCaller exceeds the number of calls one caller can have
-// pending, and unansweredSpare adds headroom for requests whose callers gave up.
+// These constants determine how many unanswered requests a client may have; see checkFlood. The per-caller allowance is
+// more than enough for one caller's pending calls. The spare allowance covers requests whose callers have given up.
 const (
 	unansweredPerCaller = 8
 	unansweredSpare     = 4096
 )
 
-// checkFlood ends the run if client c has too many unanswered requests. Each one slows down the invariant checker, so a
-// run with a client that never stops writing would take hours.
+// checkFlood ends the run if client c has too many unanswered requests. The invariant checker slows down as these
+// requests accumulate, so without a limit, a client that never stops writing would take hours to simulate.
 func (cs *clients) checkFlood(c int) {
 	if n := cs.log.checker.Unanswered(c); n > unansweredSpare+unansweredPerCaller*cs.p.allCallers() {
 		abandon(property.Quiescence, "flood", "client %d flooded the server: %d of its requests are unanswered", c, n)
@@ -151,12 +151,12 @@ func (cs *clients) checkFlood(c int) {
 // Passing nil removes it. Reset and CopyFrom preserve the callback.
 func (c *Cluster) SetWatch(watch func(inClient bool)) { c.env.watch = watch }
 
-// enter records that client code is about to run. Every call into a client is bracketed by enter and leave, and
-// anything that goes wrong in between is blamed on the client.
+// enter records that client code is about to run. Anything that goes wrong before the matching call to [env.leave] is
+// blamed on the client.
 func (e *env) enter() { e.setInClient(true) }
 
-// leave records that client code has returned. Do not defer it: inClient must still be set after a panic, or
-// recoverClient would blame the simulator.
+// leave records that client code has returned. It must not be deferred, because it would then run during a client
+// panic, and recoverClient would mistake the panic for a simulator bug.
 func (e *env) leave() { e.setInClient(false) }
 
 // setInClient records whether client code is running and notifies the SetWatch callback.
@@ -167,8 +167,8 @@ func (e *env) setInClient(inClient bool) {
 	}
 }
 
-// recoverClient recovers from a client panic or a halt and ends the run. Any other panic is a simulator bug and is
-// re-raised. recoverClient must be deferred.
+// recoverClient ends the run cleanly if client code panicked or the simulator aborted the step by panicking with a halt
+// value. Any other panic is a simulator bug and is re-raised. recoverClient must be deferred.
 func (c *Cluster) recoverClient() {
 	e := &c.env
 	switch recovered := recover().(type) {

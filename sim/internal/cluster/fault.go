@@ -13,15 +13,16 @@ import (
 //  2. inject counts the fault and records it in the trace.
 //  3. The call site applies the fault's effect.
 //
-// Most call sites use maybeInject, which combines the first two steps. The rest call draws first and call inject only
-// when they know the fault will have an effect.
+// Most call sites use maybeInject, which combines the first two steps. If a fault might turn out to have no effect, the
+// call site makes the draw with [component.draws] and calls inject only once the effect is certain.
 //
 // Related faults are grouped into families. For example, the Tamper family covers all tampering with replies, and its
 // ByzantineToken variant changes the token. The random draw uses the family's rate. If the fault occurs, the call site
 // picks one of the enabled variants and injects it as well.
 
-// Rates holds each fault's probability per opportunity, out of choice.ProbOne. Zero disables the fault. A variant uses
-// its family's rate (see fault.Row.Family), so its own entry only enables or disables it.
+// Rates holds the probability that each fault occurs at any given opportunity, as a fraction of choice.ProbOne. Zero
+// disables the fault. A fault that belongs to a family (see fault.Row.Family) uses the family's probability, so its own
+// entry is just an on/off switch.
 type Rates [fault.Num]uint16
 
 // Budgets limits how often each fault is injected in a run. Zero means unlimited.
@@ -51,9 +52,11 @@ func (e *env) rate(f fault.Fault) uint16 {
 	return 0
 }
 
-// drawOutcome randomly decides whether f occurs now and, if so, picks one of its possible outcomes, such as the byte at
-// which a write stops. It returns a number in [1, outcomes], or 0 if f does not occur. A fault with a zero rate
-// consumes no draw, so adding a new fault does not invalidate replay files.
+// drawOutcome randomly decides whether fault f occurs now and, if so, which form it takes. For example, a short write
+// has one possible outcome for each byte at which it could stop. The result is in [1, outcomes], or 0 if the fault does
+// not occur.
+//
+// A disabled fault does not consume a random draw, so adding a new fault does not invalidate existing replay files.
 func (c component) drawOutcome(src choice.Source, f fault.Fault, outcomes int) int {
 	return c.drawOutcomeAt(c.rate(f), src, f, outcomes)
 }
@@ -69,9 +72,9 @@ func (c component) drawOutcomeAt(rate uint16, src choice.Source, f fault.Fault, 
 // draws randomly decides whether f occurs now. Unlike maybeInject, it does not inject f.
 func (c component) draws(f fault.Fault) bool { return c.drawOutcome(c.src, f, 1) > 0 }
 
-// inject records that f occurred; the caller is responsible for applying its effect. It counts f, decrements its
-// budget, and emits the current event with Fault set to f. The caller must already have started that event, either as
-// FaultInjected or as a more specific kind such as NodeCrashed.
+// inject records that fault f occurred, but does not simulate its effect. It counts the fault, decrements the fault's
+// budget, and emits the current event with its Fault field set. The caller must already have started that event, whose
+// kind can be FaultInjected or something more specific, such as NodeCrashed.
 //
 // If f is fault.None, inject just emits the event, which is convenient for events that only sometimes result from a
 // fault.

@@ -20,7 +20,7 @@ import (
 	"ticketing/sim/spec"
 )
 
-// recorded is what the model checker takes for a state.
+// recorded is a state as the model checker sees it: a cluster and its history.
 type recorded struct {
 	cluster *cluster.Cluster
 	history recorder.Recorder
@@ -35,7 +35,7 @@ func (r *recorded) AppendState(dst []byte) []byte {
 	return r.history.AppendState(r.cluster, r.cluster.AppendState(dst))
 }
 
-// Every field that is reachable from such a state is copied and encoded, or has one of the marks of package state.
+// Every field reachable from a state must be copied and encoded, unless a struct tag exempts it; see package state.
 func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 	c := cluster.New(core.Default)
 	state := &recorded{cluster: c}
@@ -63,7 +63,7 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 		}
 	}()
 
-	// A field costs time in every sample until one shows that it is encoded, so the rare states come first.
+	// Every sample retests the fields not yet shown to be encoded, so sampling the rare states first saves time.
 	seedtest.Find(t, 250, "completes the audit", func(seed uint64) bool {
 		rare := rareSampler{t, c, audit, seed}
 		rare.lostOrphan()
@@ -134,7 +134,7 @@ func (r rareSampler) overdueOrphan() {
 	p := orphans.Draw(&choice.Replay{}, core.Default, spec.Spec{Faults: "server.hold-reply=0.25,drop=0"})
 	p.Server.HoldReply = cluster.Window{Min: 2 * clock.Second, Max: 2 * clock.Second}
 
-	// The client shows that a reply is overdue by a leader check.
+	// The client sends a leader check when a reply is overdue.
 	var released, overdue bool
 	r.c.SetTrace(func(e *trace.Event) {
 		if e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease {
@@ -152,7 +152,7 @@ func (r rareSampler) overdueCheck() {
 	p.Rates[fault.HoldReply] = choice.ProbOne / 2
 	p.Server.HoldReply = cluster.Window{Min: 60 * clock.Second, Max: 60 * clock.Second}
 
-	// A timer that fires after such a check, with no reply in between, is that of its answer.
+	// If a timer fires after the leader check with no reply in between, the check has timed out.
 	var requested, checking, overdue bool
 	r.c.SetTrace(func(e *trace.Event) {
 		switch e.Kind {
@@ -177,7 +177,7 @@ func (r rareSampler) givenUpRelease() {
 	var closing, failed bool
 	r.c.SetTrace(func(e *trace.Event) {
 		closing = closing || e.Kind == trace.CloseCalled
-		failed = failed || closing && e.Outcome == trace.Indeterminate && e.Attempts > 0 // Only releases have tries.
+		failed = failed || closing && e.Outcome == trace.Indeterminate && e.Attempts > 0 // Acquires have no Attempts.
 	})
 	r.sampleWhen("a failed release during Close", &p, &failed, func() { closing, failed = false, false })
 }

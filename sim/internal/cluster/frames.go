@@ -14,16 +14,16 @@ import (
 // The network carries bytes, but the checkers reason about frames. The functions in this file parse both byte streams
 // of a connection and emit an event for each frame.
 //
-// Requests can span writes, so they are parsed from clientConn.outgoing, which holds any partial request left by
-// earlier writes followed by the in-flight write. Each request produces two events: FrameWritten when the write
-// containing its last byte starts, and FrameSent or FrameUnsent when that write ends.
+// A request can span several writes, so outgoing bytes are buffered in clientConn.outgoing for parsing. Each request
+// produces two events, both tied to the write that contains its last byte. FrameWritten is emitted when that write
+// starts, and FrameSent or FrameUnsent when it ends.
 //
-// If a short write cuts off a request partway, the request counts as sent and a copy is saved in clientConn.cutRequest.
-// When the client writes the remainder, the complete request appears in outgoing again. The saved copy is used to
-// recognize it and avoid emitting its events twice.
+// If the network accepts only part of a request, the request still counts as sent. When the client writes the
+// remainder, the parser sees the same request a second time. To recognize it and avoid duplicate events, a copy is kept
+// in clientConn.cutRequest.
 
-// emitFramesWritten emits FrameWritten for each request completed by client c's new write on k. It returns the trailing
-// partial request, which is empty if the write ends at a frame boundary.
+// emitFramesWritten is called when client c starts a write. It emits FrameWritten for each request that ends in this
+// write. If the write stops in the middle of a request, the incomplete request is returned.
 func (cs *clients) emitFramesWritten(c int, k *clientConn) (incomplete []byte) {
 	at := k.alreadyReported()
 	for at < len(k.outgoing) {
@@ -42,9 +42,9 @@ func (cs *clients) emitFramesWritten(c int, k *clientConn) (incomplete []byte) {
 	return k.outgoing[at:]
 }
 
-// emitFramesSent emits an event for each request in client c's finished write on k: FrameSent if the transport accepted
-// any of the request's bytes, and FrameUnsent otherwise. The accepted bytes are k.outgoing[:accepted]. It updates
-// k.cutRequest and returns the total length of the fully accepted requests.
+// emitFramesSent is called when a write ends and the network has accepted k.outgoing[:accepted]. For each request in
+// the write, it emits FrameSent if at least one byte was accepted, and FrameUnsent otherwise. It saves any partially
+// accepted request in k.cutRequest and returns the total length of the fully accepted requests.
 func (cs *clients) emitFramesSent(c int, k *clientConn, accepted int) (whole int) {
 	at := k.alreadyReported()
 	if at <= accepted {
@@ -84,8 +84,8 @@ func (cs *clients) emitFramesSent(c int, k *clientConn, accepted int) (whole int
 	return whole
 }
 
-// alreadyReported returns how many leading bytes of k.outgoing were already traced during an earlier write. This is
-// len(k.cutRequest) if the client has now written the rest of that request, and 0 otherwise.
+// alreadyReported returns how many bytes to skip at the start of k.outgoing to avoid reporting a request twice. The
+// result is nonzero only if a short write cut off a request and the client has now written the remainder.
 func (k *clientConn) alreadyReported() int {
 	if bytes.HasPrefix(k.outgoing, k.cutRequest) {
 		return len(k.cutRequest)
@@ -101,8 +101,8 @@ func (cs *clients) beginRequest(kind trace.Kind, c int, k *clientConn, at int) *
 	return e
 }
 
-// parseRequest parses the first frame in data, which a client wrote at e.Offset on connection k, and stores the frame's
-// size in e. There are three cases:
+// parseRequest parses the first frame in data and stores its size in the event. The event's Offset field must give the
+// position of data in the connection's outgoing stream. There are three cases:
 //
 //   - For a valid frame, it returns the request, which may be used until the next frame is parsed.
 //   - For an incomplete frame, it returns nil and 0.
@@ -126,8 +126,8 @@ func (cs *clients) parseRequest(e *trace.Event, k *clientConn, data []byte) (req
 	return request, size
 }
 
-// recordRequest records an outgoing request so that later client and server events can identify its owner and call. e
-// supplies the client and the request's position in the stream.
+// recordRequest remembers an outgoing request, so that later events about it can be linked to the right owner and call.
+// The given event identifies the client and the request's position in the stream.
 func (cs *clients) recordRequest(e *trace.Event, request *wire.Message) {
 	if hasRequestID(request) {
 		cs.addRequest(positionOf(e), *request)
@@ -162,8 +162,8 @@ func positionOf(e *trace.Event) framePosition {
 	return framePosition{dialer{client: e.Client, incarnation: e.Incarnation, id: e.Conn}, e.Offset}
 }
 
-// fillInOwner sets the owner of a wire 0.4 request. That format has no owner field, so it uses the synthetic owner
-// assigned when the client wrote the request at the given position. Wire 0.3 requests are left unchanged.
+// fillInOwner sets request.Owner for wire 0.4, whose frames have no owner field. It looks up the synthetic owner that
+// addRequest assigned to the frame at the given position. Wire 0.3 requests are left unchanged.
 func (e *env) fillInOwner(request *wire.Message, at framePosition) {
 	if hasRequestID(request) {
 		request.Owner = e.ownerAt(at)
@@ -216,8 +216,8 @@ type replyStream struct {
 	framePosition // where data begins
 }
 
-// nextReply parses the first frame of r into m, removes it from r, and returns its length. It returns 0 and nil if the
-// frame is incomplete, and 0 and an error if it is invalid. In both cases r is unchanged and m is the zero Message.
+// nextReply consumes the next frame of the stream, parses it into m, and returns its length. It returns (0, nil) for an
+// incomplete frame and an error for an invalid one. In both of those cases, nothing is consumed and m is zeroed.
 func (e *env) nextReply(r *replyStream, m *wire.Message) (n int, err error) {
 	n, err = e.dialect.parseReply(e, r.framePosition, r.data, m)
 	r.data = r.data[n:]
@@ -235,9 +235,9 @@ func (e *env) endsInsideFrame(r replyStream) bool {
 	return false
 }
 
-// readReplies emits events for data that client c received at the given offset on k: BytesReceived, followed by
-// ReplyRead for each completed frame. Parsing stops after a frame that is fatal to the connection, or once the client
-// closes the connection, because the client must ignore any further bytes.
+// readReplies records that client c has received data. It emits BytesReceived, followed by ReplyRead for each frame
+// that is now complete. Once the client has closed the connection or read a fatal frame, it must ignore further bytes,
+// so those bytes are not parsed.
 func (cs *clients) readReplies(c int, k *clientConn, offset uint64, data []byte) {
 	r := replyStream{data: cs.replies[:0], framePosition: framePosition{cs.dialers[k.conn], k.replyOffset}}
 	if !k.closed && !k.final {
@@ -284,8 +284,8 @@ func (cs *clients) readReplies(c int, k *clientConn, offset uint64, data []byte)
 	k.partialReply = append(k.partialReply[:0], r.data...)
 }
 
-// describeReply consumes the next frame of r and describes it in event. If the frame is invalid or incomplete, the rest
-// of r counts as one malformed frame.
+// describeReply consumes the next frame of the stream and copies its fields to the event. If the frame is invalid or
+// incomplete, all remaining bytes are treated as a single malformed frame.
 func (e *env) describeReply(event *trace.Event, r *replyStream) {
 	event.Offset = r.offset
 	event.Size, _ = e.nextReply(r, &e.parsed)
@@ -299,9 +299,9 @@ func (e *env) describeReply(event *trace.Event, r *replyStream) {
 
 // traceReplies emits ReplyWritten for each frame a node writes on connection c. Tracing must be enabled.
 //
-// If a fault forged or altered this write, the events also include the raw bytes, so that a report can show exactly
-// what was sent. The exceptions are malformed frames, whose bytes are already in Word, and keep-alives, which are all
-// identical.
+// If a fault forged or altered this write, the events also carry the raw bytes in Data, so that a report can show
+// exactly what was sent. This is unnecessary for keep-alives, which never vary, and for malformed frames, whose bytes
+// are already in the Word field.
 func (s *servers) traceReplies(c int32, data []byte) {
 	altered := s.log.alteredStep == s.log.step
 	s.log.alteredStep = 0 // A fault alters at most one write.

@@ -10,7 +10,7 @@ import (
 	"ticketing/model/trace"
 )
 
-// However a stream is divided into writes, and wherever these are cut short, each frame is reported as sent once.
+// Each frame must be reported as sent exactly once, no matter how the stream is split into full and short writes.
 func TestWritesAreParsedAsAStream(t *testing.T) {
 	const start = 100 // past the digest
 	var stream []byte

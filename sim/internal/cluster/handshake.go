@@ -48,8 +48,8 @@ func (s *servers) accepted(c int32) {
 	}
 }
 
-// lateChallengeSlots returns the number of event queue slots needed for delayed challenges. Every slot slows down the
-// queue, so it returns one per connection if a fault can delay a challenge, and 0 otherwise.
+// lateChallengeSlots returns the number of event queue slots needed for delayed challenges: one per connection, or none
+// if no enabled fault can delay a challenge. Unused slots would slow down the queue.
 func (s *servers) lateChallengeSlots() int {
 	if s.enabled(fault.LateChallenge) || s.enabled(fault.SlowAdmission) || s.enabled(fault.PauseNode) {
 		return s.p.Net.Conns
@@ -113,8 +113,8 @@ var oddNonces = [...]string{
 	"two words", " ", " padded ", "return\r", "\x00\xff", padding[:maxNonce], "MixedCase-_+/0==", "é열",
 }
 
-// badChallenges03 returns frames that a wire 0.3 node can send instead of a valid challenge: challenges with no nonce,
-// no name or an oversized nonce, and frames that are valid only later in the stream.
+// badChallenges03 returns invalid ways for a wire 0.3 node to start the handshake. Some are challenges with a missing
+// nonce, a missing name or an oversized nonce. The others are frames that are allowed only after the challenge.
 func badChallenges03() (all [][]byte) {
 	for _, m := range []wire.Message{
 		{Op: wire.OpChallenge, Key: []byte(wire03.ChallengeName)},

@@ -9,15 +9,15 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// Idle periods make goroutine leaks detectable. A correct client may keep a goroutine alive after a call or connection
-// ends, until some timeout expires, so its goroutine count is meaningful only after a long time without calls. From
-// time to time, all callers therefore finish their rounds and wait. The clients then count their goroutines (see
-// adapter.Input.Idle), and the workload resumes. A count that keeps growing across idle periods indicates a leak.
+// Idle periods make goroutine leaks detectable. Even a correct client may leave a goroutine waiting on a timeout after
+// its call or connection has ended, so goroutine counts are meaningful only after a long time without calls. The
+// workload therefore stops making calls from time to time. At the end of each such period, the clients count their
+// goroutines (see adapter.Input.Idle). A count that keeps growing from one period to the next indicates a leak.
 //
 // Idle periods are modeled as a fault, fault.IdlePeriod, so they are enabled and traced like any other fault.
 
-// Minimum and maximum length of an idle period. Periods that would exceed the maximum are skipped, because an idle
-// client may keep dialing a dead node and every dial has to be simulated.
+// Minimum and maximum length of an idle period. A period that would exceed the maximum is skipped as too expensive to
+// simulate, because even an idle client may keep redialing a dead node.
 const (
 	idleMin = 30 * clock.Second
 	idleMax = 15 * 60 * clock.Second
@@ -47,26 +47,28 @@ func (r *idleState) noteAcquire(wait, lease uint32) {
 	r.longest = max(r.longest, (clock.Time(wait)+clock.Time(lease))*clock.Millisecond)
 }
 
-// isDue reports whether there have been enough dials or acquires since the baseline to justify another idle period. The
-// thresholds grow with the totals, so even a long run has few idle periods.
+// isDue reports whether the clients have made enough dials or acquires since the last idle period to justify another.
+// The required number grows as the run goes on, so even a long run has few idle periods.
 func (r *idleState) isDue() bool {
 	return r.total.dials >= r.baseline.dials+max(4, r.baseline.dials/3) ||
 		r.total.acquires >= r.baseline.acquires+max(32, r.baseline.acquires/2)
 }
 
-// isDueBeforeClose reports whether a final idle period is worthwhile before closing a client. Any activity since the
-// baseline is enough, because its leaks add to the growth already measured. There must have been two earlier idle
-// periods, though: the leak detector discards the first measurement and the largest increase, so it needs at least
-// three measurements.
+// isDueBeforeClose reports whether to take one last idle period to check for leaks before closing a client.
+//
+// Each idle period yields one goroutine count. The leak detector ignores the first count and the largest increase, so a
+// final count is useful only if there were at least two before it. In that case even a single new dial or acquire is
+// worth checking, because anything it leaked adds to the growth already seen.
 func (r *idleState) isDueBeforeClose() bool { return r.count >= 2 && r.total != r.baseline }
 
-// idleLength returns a duration long enough to outlast every call and lease so far, even on a clock running at half
-// speed.
+// idleLength returns how long an idle period must last for all earlier calls and leases to expire, even if a client's
+// clock runs at half speed.
 func (w *workload) idleLength() clock.Time { return max(idleMin, 2*(w.idle.longest+w.p.Overrun())) }
 
-// postponeForIdle starts and ends idle periods. It is called when v is about to start a round or close its client.
-// During an idle period, it postpones v's turn until the earliest time the period could end and returns true. Once the
-// period has lasted long enough, it ends the period and lets v proceed.
+// postponeForIdle keeps a caller from acquiring a lock or closing its client during an idle period. If the caller must
+// wait, postponeForIdle reschedules it for the expected end of the period and returns true.
+//
+// postponeForIdle is also responsible for starting idle periods and for ending them once they have lasted long enough.
 func (w *workload) postponeForIdle(v *caller) (postponed bool) {
 	r := &w.idle
 	if !r.begun {
@@ -129,8 +131,8 @@ func (w *workload) endIdle() {
 	}
 }
 
-// checkForLeaks asks client c to check for leaks after an idle period. The request is a flag on a Tick input, which
-// appears in the trace as an ordinary timer event.
+// checkForLeaks asks client c to check for leaks after an idle period. It does so by sending a Tick input with the Idle
+// flag set, so the trace shows an ordinary timer event.
 func (cs *clients) checkForLeaks(c int) {
 	cs.begin(trace.FaultInjected, c)
 	cs.inject(fault.IdlePeriod)

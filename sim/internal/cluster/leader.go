@@ -43,8 +43,8 @@ func (s *servers) electable(n int) bool {
 	return s.server.Nodes[n].Up && !s.paused.hasNode(int16(n)) && s.broken[n] == notBroken
 }
 
-// becomeLeader makes node n the leader and notifies the followers. In faulty-server runs, it may also inject GrantsLost
-// or DenialByOldLeader.
+// becomeLeader makes node n the leader and notifies the followers. It may also inject the GrantsLost or
+// DenialByOldLeader fault, if enabled.
 func (s *servers) becomeLeader(n int16) {
 	s.begin(trace.LeaderChanged, n)
 	s.emit()
@@ -91,8 +91,8 @@ func (s *servers) sendNotices(n, leader int16) {
 	}
 }
 
-// unknownAddr is an address that is not in any client's configuration. It is an IP literal, so a real process that
-// trusts it dials without a DNS lookup and the dial shows up in the trace.
+// unknownAddr is an address that no client is configured to use. It is an IP address rather than a host name so that,
+// if a client wrongly dials it, the attempt needs no DNS lookup and shows up in the trace.
 const unknownAddr = "127.0.0.1:5224"
 
 // announceUnknownLeader is like sendNotices but names unknownAddr as the leader.

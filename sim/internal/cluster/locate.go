@@ -12,8 +12,9 @@ import (
 // Distances are fragile. If a change to the client adds a point, the same draws preempt somewhere else and the race
 // stops reproducing, even though the bug is still there.
 //
-// A Locator translates between distances and code locations, which survive most changes. Only the Locator's own run
-// uses locations. Its output is ordinary draws, which can be replayed and shrunk as usual.
+// Code locations survive most such changes, so a Locator converts between the two forms. It can record where each
+// preemption happened, and it can preempt a later run at the same locations. In both cases it records ordinary
+// distances, so the run can be replayed and shrunk without a Locator.
 
 // A Preemption records the code location at which a guest (a Go client running as WebAssembly) was preempted.
 type Preemption struct {
@@ -21,23 +22,24 @@ type Preemption struct {
 	Sync   bool // see [adapter.Distance]
 	adapter.PreemptionPoint
 
-	// Passed counts earlier visits to this preemption point since the distance was drawn. PassedAnyCaller is similar
-	// but counts visits to the same function from any caller.
+	// Passed is the number of times execution passed this location before being preempted there, counting from when the
+	// preemption was scheduled. PassedAnyCaller is similar but includes visits from any calling function.
 	Passed, PassedAnyCaller int
 }
 
-// A Locator is a choice.Source that also observes the run's preemption points. It must be passed to the cluster
-// directly, not wrapped in another source, and cannot be reused for a second run.
+// A Locator is a choice.Source that tracks where in the client's code each preemption occurs. It must be passed to the
+// cluster directly, not wrapped in another source, and cannot be reused for a second run.
 type Locator struct {
 	// Recorder wraps the underlying source. Its recorded Draws reproduce the run without a Locator.
 	choice.Recorder
 
-	// Follow lists the preemptions from an earlier run, in order, and Followed is the number of initial distance draws
-	// they override. A distance with no entry in Follow is dropped, because it caused no preemption in that run.
+	// Follow lists preemptions from an earlier run, in order, to be repeated at the same code locations. They replace
+	// the randomly drawn preemptions whose Number is less than Followed. If a number in that range is not listed, its
+	// preemption never happened in the earlier run and is skipped in this run too.
 	Follow   []Preemption
 	Followed int
-	// Aim, if non-nil, overrides all distances after those covered by Follow. Every step that reaches this location is
-	// preempted there.
+	// Aim, if non-nil, is a code location at which to preempt the client in every step that reaches it. It replaces
+	// random preemption once the part of the run covered by Follow is over.
 	Aim *Preemption
 	// AnyCaller ignores the calling function when matching locations, in case it was renamed or split up.
 	AnyCaller bool
@@ -66,8 +68,8 @@ func Distances(draws []choice.Draw) (n int) {
 	return n
 }
 
-// begin takes a newly drawn preemption distance, or zero for no preemption, and returns the distance the client should
-// use instead.
+// begin lets the Locator override the choice of the next preemption. It takes the randomly drawn distance (zero for no
+// preemption) and returns the distance that the client should actually use.
 func (l *Locator) begin(drawn adapter.Distance) adapter.Distance {
 	number := l.distances
 	l.drawAt = len(l.Draws) - 1
@@ -99,8 +101,8 @@ func (l *Locator) begin(drawn adapter.Distance) adapter.Distance {
 	return adapter.Distance{Points: 1, Sync: l.next.Sync} // Make the client call Passes at every point.
 }
 
-// dropDraws rewrites the latest draws to mean "no preemption". If the client later reaches the target location, passes
-// rewrites them again.
+// dropDraws edits the recording to say that no preemption was scheduled. If the client goes on to reach the target
+// location, [Locator.passes] puts the preemption back with the correct distance.
 func (l *Locator) dropDraws() {
 	l.Draws = l.Draws[:l.drawAt+1]
 	l.Draws[l.drawAt].Value = 0

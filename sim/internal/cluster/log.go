@@ -25,8 +25,8 @@ type log struct {
 	trace     func(*trace.Event)   `state:"own"`
 	wanted    [trace.NumKinds]bool `state:"own"` // event kinds the checker observes
 
-	// alteredStep is the last step in which a fault forged or altered a node's next write, or 0. The trace shows raw
-	// bytes for such writes, but only parsed frames for normal ones.
+	// alteredStep is set to the current step when a fault is about to forge or alter a node's write. It tells
+	// traceReplies to include the raw bytes of that write in the trace. Zero means that no altered write is pending.
 	alteredStep int64 `state:"own"`
 }
 

@@ -8,9 +8,9 @@ import (
 	"ticketing/model/wire03"
 )
 
-// This file implements the wire 0.3 Byzantine replies that test a client's parser and its handling of errors and leader
-// addresses. During tampering, b.frame holds the bytes a correct node would send, b.honest is their parsed form, and
-// b.forged starts as a copy of b.honest. Output is built by appending to the empty buffer b.out.
+// This file implements Byzantine replies for wire 0.3 that test how a client handles malformed frames, errors and bad
+// leader addresses. During tampering, b.frame holds the bytes a correct node would send, b.honest is their parsed form,
+// and b.forged starts as a copy of b.honest. Output is built by appending to the empty buffer b.out.
 
 // lineFeed terminates a wire 0.3 frame. It can also appear in a binary field, where a naive parser mistakes it for the
 // terminator.
@@ -28,13 +28,14 @@ func appendKeepAlive(dst []byte) []byte {
 	return wire03.Append(dst, &wire.Message{Op: wire.OpKeepAlive})
 }
 
-// taintAndComplete prepares arbitrary bytes for sending and returns the result. It overwrites b.forged.
+// taintAndComplete ensures that corrupted bytes cannot mislead the client without the checkers knowing. It returns the
+// bytes to send and overwrites b.forged.
 //
-// Corrupted bytes may still parse as replies that a correct client would believe. Each such reply is tainted along with
-// the honest one, so that the checkers do not blame the client.
+// Corrupted bytes may still parse as replies that a correct client would believe. Each such reply is reported to the
+// checkers, along with the honest reply, so that the client is not blamed.
 //
-// If the bytes end mid-frame, keep-alives are appended until the frame is complete or invalid. Otherwise the next frame
-// on the connection would complete it, producing a forgery the checkers do not know about.
+// If the bytes end mid-frame, the node's next write could complete the frame and create an unreported forgery. To
+// prevent this, keep-alives are appended until the frame is either complete or invalid.
 func (b *byzantine) taintAndComplete(out []byte) []byte {
 	for at := 0; at < len(out); {
 		n, err := wire03.ParseReply(out[at:], &b.forged)
@@ -88,12 +89,12 @@ func (b *byzantine) corrupt() {
 	b.write(b.taintAndComplete(bad))
 }
 
-// oversized sends a leader notice or redirect whose length is close to the frame size limit. Usually the length is
-// within one byte of the limit and the honest reply follows, so the client's reaction shows whether it accepted the
-// frame.
+// oversized tests the frame size limit by sending a very long leader notice or redirect. There are two cases:
 //
-// Otherwise the frame is two bytes too long and is cut off at the limit, with nothing after it. The client must reject
-// it without waiting for the terminator.
+//   - Usually the length is within one byte of the limit, and the honest reply follows. The client will act on that
+//     reply only if it got past the long frame.
+//   - Sometimes the node stops sending at the limit, before the frame is complete. The client must reject the frame
+//     without waiting for its terminator.
 func (b *byzantine) oversized() {
 	excess := oneOf(b, "byzantine.size", -1, 0, 1, 2)
 	op := oneOf(b, "byzantine.op", wire.OpNotice, wire.OpMoved)
@@ -132,8 +133,8 @@ func (b *byzantine) anyAddr() string {
 	return oneOf(b, "nemesis.named-leader", b.advertisedAddrs()...)
 }
 
-// foreignLeader precedes the reply with a leader notice or redirect whose address the client must not use as a leader
-// hint. The address is unknown, merely resembles a configured address, or points back to the sender.
+// foreignLeader precedes the reply with a leader notice or redirect that contains an address the client must not
+// follow. It uses an unknown address, a lookalike of a configured address, or the sender's own address.
 func (b *byzantine) foreignLeader() {
 	node := int(b.servers.server.Sessions[b.conn].Node)
 	own := b.advertisedAddrs()[node]
@@ -165,8 +166,9 @@ var invalidFrames = messages(
 	"moved", "notice", "error", `moved n1:1\xff`, `notice n1:1\xc3`, `error no_leader\x80`,
 )
 
-// validFrames lists unusual frames that a client must be able to parse: replies that are unlikely to match a request,
-// and redirects, notices and errors with odd text. Every byte of 0x0A0A0A0A0A0A0A0A is a line feed.
+// validFrames lists unusual frames that a client must be able to parse. Some are replies that are unlikely to match any
+// request, and the rest are redirects, notices and errors with odd text. The owner 0x0A0A0A0A0A0A0A0A is chosen because
+// each of its bytes looks like the line feed that ends a frame.
 var validFrames = messages(
 	"granted ~, token 0xFFFFFFFFFFFFFFFF, owner 0xFFFFFFFFFFFFFFFF", "granted ~, token 1, owner 0",
 	"timed-out ~, owner 0x0A0A0A0A0A0A0A0A", `busy \x00`, `timed-out \t\u2028`, "released ~, token 0",

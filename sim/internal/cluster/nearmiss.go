@@ -12,8 +12,8 @@ import (
 // A near miss is a frame that is almost correct. It catches sloppy comparison or decoding, such as comparing only the
 // first 8 bytes of a key or only 32 bits of an owner.
 
-// nearMiss precedes the honest reply with a frame in which one field is slightly wrong: either a redirect (M) or leader
-// notice (L) with an altered address, or a copy of the reply with an altered token, owner or key.
+// nearMiss precedes the honest reply with a frame in which one field is slightly wrong. Usually this is a copy of the
+// reply with an altered token, owner or key. Sometimes it is a redirect or leader notice with an altered address.
 func (b *byzantine) nearMiss() {
 	// The four fields are equally likely. If the reply lacks the chosen field, use the next case.
 	m := &b.forged
@@ -32,8 +32,9 @@ func (b *byzantine) nearMiss() {
 	b.writeBeforeHonest(b.taintAndComplete(wire03.Append(b.out, m)))
 }
 
-// nearNumber returns a random number that is easily confused with n, an owner or token. The result is either adjacent
-// to n, and so often belongs to another request, or a value that sloppy comparison or decoding would mistake for n.
+// nearNumber returns a random number that is easily confused with the owner or token n. Sometimes it returns n+1 or
+// n-1, which often belongs to another request. Otherwise it returns a value that a client could mistake for n by
+// ignoring some bits or using the wrong byte order.
 func (b *byzantine) nearNumber(n uint64) uint64 {
 	switch b.choose("byzantine.number", 6) {
 	case 0:
@@ -49,8 +50,8 @@ func (b *byzantine) nearNumber(n uint64) uint64 {
 	return n ^ 1<<oneOf(b, "byzantine.bit", 1, 8, 16, 31, 32, 48, 63)
 }
 
-// appendNear appends a slightly mutated copy of word, which must not be empty. The copy is shortened, extended or
-// rotated, or has one byte changed at a position where a sloppy comparison might stop. The comments below show the
+// appendNear appends a slightly altered copy of word to dst. It may shorten, extend or rotate the word, or change a
+// single byte to catch clients that compare only part of it. The word must not be empty. The comments below show the
 // results for "abc".
 func (b *byzantine) appendNear(dst, word []byte) []byte {
 	last := len(word) - 1
@@ -80,12 +81,12 @@ func (b *byzantine) appendNear(dst, word []byte) []byte {
 	}
 }
 
-// skipToken advances the server's counter to a forged token so that the server never grants it. Otherwise the client
-// could release the forged grant, receive N (not found), and later see the same token granted, violating the assumption
-// that N is final (a-final).
+// skipToken advances the server's token counter so that a forged token is never granted for real. Otherwise the client
+// could release the forged grant, be told "not found", and later see the same token granted. That would violate the
+// assumption that "not found" is final (a-final).
 //
-// A very large token is skipped only if it is just ahead of the counter and well below the maximum. Jumping to other
-// large tokens could overflow the counter, and the run is unlikely to reach them anyway.
+// Advancing to a very large token risks overflowing the counter, and the run is unlikely to reach such a token anyway.
+// In that case the counter advances only if it is already close to the token and there is enough headroom left.
 func (b *byzantine) skipToken(token uint64) {
 	const (
 		veryHigh = 1 << 62

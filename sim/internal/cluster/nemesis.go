@@ -9,8 +9,9 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// nemesis divides a run into alternating fault bursts and healthy periods. Bursts are measured in time, but healthy
-// periods are measured in granted locks, so the clients make progress no matter how slow the cluster is.
+// nemesis divides a run into alternating fault bursts and healthy periods. A burst ends after a set time. A healthy
+// period lasts until a set number of locks have been granted, so the clients get work done between bursts no matter how
+// slow the cluster is.
 //
 // During a burst, the nemesis takes up to NemesisParams.Budget turns. On each turn it may inject faults that affect a
 // whole process or connection, such as crashes and partitions.
@@ -67,14 +68,14 @@ func (n *nemesis) start() {
 	}
 }
 
-// drawHealthyGrants returns a random length for a healthy period, in grants: CalmMax divided by 1, 2, 4 or 8, but at
-// least 1.
+// drawHealthyGrants chooses how many locks must be granted before the next fault burst. It divides CalmMax by 1, 2, 4
+// or 8 at random. The result is at least 1.
 func (n *nemesis) drawHealthyGrants() int {
 	return max(1, n.p.Nemesis.CalmMax>>n.choose("nemesis.calm", 4))
 }
 
-// countGrant is called whenever a caller receives a grant. It counts down the healthy period and starts the next burst
-// when the count reaches zero.
+// countGrant is called whenever a caller acquires a lock. It starts the next fault burst once enough locks have been
+// granted since the last burst.
 func (n *nemesis) countGrant() {
 	if n.grantsToBurst == 0 {
 		return
@@ -123,8 +124,8 @@ func (n *nemesis) armNextTurn() {
 	n.arm(n.firstSlot[nemesisTurn], n.p.Nemesis.Every)
 }
 
-// turnFaults lists the faults the nemesis considers on each turn, in order. Each try function injects its fault if it
-// finds a suitable target.
+// turnFaults lists the faults that the nemesis considers on each turn, in order. The function paired with each fault
+// injects it, provided that there is a suitable target.
 var turnFaults = [...]struct {
 	fault fault.Fault
 	try   func(*nemesis)
@@ -194,9 +195,9 @@ func (n *nemesis) resetConn() {
 	}
 }
 
-// sendWrongNotice makes a node send its clients a leader notice (L) naming an arbitrary node. A third of the time the
-// notice names an address outside the cluster instead, except in model checker scopes and on wire 0.4, whose frames
-// carry no addresses.
+// sendWrongNotice makes a node tell its clients that an arbitrary node is the leader. A third of the time, the notice
+// names an address outside the cluster instead. That variant is skipped during model checking, and it is impossible on
+// wire 0.4, where frames carry no addresses.
 func (n *nemesis) sendWrongNotice() {
 	node := n.anyNode()
 	n.injectAt(fault.WrongNotice, atNode(node))
@@ -207,8 +208,8 @@ func (n *nemesis) sendWrongNotice() {
 	n.servers.sendNotices(node, int16(n.choose("nemesis.named-leader", n.p.Nodes)))
 }
 
-// sendUnsolicited may make a node send an unsolicited reply. It flips a coin for each authenticated connection to an
-// unpaused node and uses the first connection that wins the flip.
+// sendUnsolicited may make a node send an unsolicited reply on one authenticated connection. It considers the
+// connections in order, skipping those to a paused node, and gives each a 50% chance of being chosen.
 func (n *nemesis) sendUnsolicited() {
 	for c := range n.servers.server.Sessions {
 		session := &n.servers.server.Sessions[c]
@@ -242,8 +243,8 @@ func (n *nemesis) jumpClock() {
 	c := n.anyClient()
 	by := clockJumps[n.withStream(choice.Clocks).choose("nemesis.clock-jump-by", len(clockJumps))]
 
-	// The cluster does not track wall-clock time. It passes the jump to the client as an input, so the client must be
-	// running.
+	// The simulator does not keep a wall clock for the client, so it has to deliver a wall-clock jump as an input. A
+	// paused or closed client cannot receive that input.
 	running := !n.clientPaused(c) && !n.clients.all[c].closed
 	if running && n.draws(fault.WallClockJump) {
 		n.jumpWallClock(c, by)

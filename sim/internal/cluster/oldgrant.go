@@ -5,13 +5,13 @@ import (
 	"ticketing/model/fault"
 )
 
-// maybeRepeatOldGrant may follow a grant on connection c with a duplicate of an earlier grant that one of the client's
-// callers still holds. The duplicate matches no request. A client that releases unmatched grants must recognize that
-// this one is in use; otherwise it frees the lock out from under its holder, and a second caller can acquire it.
+// maybeRepeatOldGrant may resend an earlier grant for a lock that the client still holds. The duplicate matches no
+// pending request, and some clients automatically release such grants. Releasing this one would be a bug, because a
+// second caller could then acquire a lock that is still in use.
 //
-// The duplicate is sent right after a new grant because a client may track only a limited number of held grants, and a
-// new grant can evict an old one. Unlike a forgery, the duplicate is accurate, so it is not tainted and the checkers
-// still enforce all of the client's guarantees.
+// The duplicate is sent right after a new grant on connection c. A client may remember only a limited number of held
+// locks, so this is when it is most likely to have forgotten one. The duplicate contains nothing false, so it is not
+// reported as a forgery, and all of the client's guarantees still apply.
 func (b *byzantine) maybeRepeatOldGrant(c int32) {
 	s := b.servers
 	if s.rate(fault.ByzantineOldGrant) == 0 || !s.server.Sessions[c].Open {
@@ -24,12 +24,12 @@ func (b *byzantine) maybeRepeatOldGrant(c int32) {
 		return
 	}
 
-	// Each choice targets a different bug:
+	// Choose which grant to resend. Each option targets a different way of losing track of a held lock:
 	//
-	//   - The oldest grant is usually the one a client evicts when its table is full.
-	//   - If the client tracks an upper bound on evicted tokens, the newest grant is the first that a wrong bound
-	//     misses.
-	//   - A random grant covers other ways of losing track.
+	//   - The oldest grant is usually the first to be evicted when the client's table is full.
+	//   - The newest grant has the highest token. Some clients protect untracked locks by never releasing tokens below
+	//     a high-water mark. If the mark is too low, this grant is the first to lose that protection.
+	//   - A random grant covers any other bugs.
 	holder := oldest
 	switch b.choose("byzantine.any-old-grant", 3) {
 	case 1:
@@ -63,8 +63,8 @@ func (s *servers) callerHoldsLock(client, k int) bool {
 	return v.state == holding && l.Held && l.Token == v.token
 }
 
-// extremeHolders returns the indices of the client's callers that hold the lowest and highest tokens. Both are -1 if no
-// caller holds a lock.
+// extremeHolders finds which of the client's callers hold the oldest and newest grants, as ordered by token. It returns
+// their indices, or -1 for both if no caller holds a lock.
 func (s *servers) extremeHolders(client int) (oldest, newest int) {
 	token := func(k int) uint64 { return s.clients.workload.of(client, k).token }
 	oldest, newest = -1, -1

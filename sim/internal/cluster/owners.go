@@ -16,9 +16,9 @@ type ownerEntry struct {
 	op     trace.OpID // the most recent acquire to use this owner
 }
 
-// lookUp returns the entry for an owner seen in one of the given client's events. An unknown owner is attributed to
-// that client, because a forged reply can contain an owner the client is about to use, and the events for the reply and
-// the later request must agree.
+// lookUp returns the entry for an owner ID. If no request has used the ID yet, it is assumed to belong to the given
+// client. This matters when a forged reply guesses an ID that the client is about to use: the trace must attribute the
+// ID to the same client in both the reply and the later request.
 func (t ownerTable) lookUp(owner uint64, client int16) ownerEntry {
 	if entry, written := t[owner]; written {
 		return entry
@@ -39,9 +39,9 @@ func (t ownerTable) describeAcquire(e *trace.Event, owner uint64) {
 	e.Op = entry.op
 }
 
-// ownerBase returns the starting value for the owner IDs of client c's current process; see adapter.Setup.OwnerBase.
-// Bases are spaced by a power of ten larger than the number of acquires in the run, which keeps owners unique and easy
-// to read. For example, in a short run, client 0 uses 1, 2, 3 and client 1 uses 101, 102, 103.
+// ownerBase returns the value from which client c numbers its owner IDs; see adapter.Setup.OwnerBase. Each process gets
+// its own range, large enough for every acquire in the run. The size of the range is a power of ten, to make traces
+// easy to read. For example, in a short run, client 0 uses 1, 2, 3 and client 1 uses 101, 102, 103.
 func (e *env) ownerBase(c int) uint64 {
 	maxAcquires := uint64(e.p.Ops + e.p.Callers*(e.p.Rounds+1) + e.p.recoveryAcquires())
 	stride := uint64(100)
@@ -66,9 +66,9 @@ func (cs *clients) recordOwner(c int16, m *wire.Message) {
 	cs.workload.noteWritten(int(c), op)
 }
 
-// callOfAcquire returns the call that client c's acquire request m belongs to, or 0 if there is none. It asks the
-// client if the client implements adapter.Attributor. Otherwise it finds the pending call by m's (key, lease) pair,
-// which the workload keeps unique.
+// callOfAcquire returns the call that produced an acquire request, or 0 if there is none. Clients that implement
+// adapter.Attributor are asked directly. For other clients, the workload gives every pending call a unique combination
+// of key and lease, so the call can be identified from the request.
 func (cs *clients) callOfAcquire(c int16, m *wire.Message) trace.OpID {
 	attributor := cs.all[c].process.attributor
 	if attributor == nil {

@@ -9,8 +9,8 @@ import (
 	"ticketing/sim/engine/server"
 )
 
-// maxCallers is the maximum number of callers per client. Reset enforces it along with the limits in package trace. The
-// limits keep tables small and ensure that indices fit in an event's fields.
+// maxCallers is the maximum number of callers per client. Like the size limits in package trace, it keeps tables small
+// and ensures that indices fit in the fields of an event. Reset enforces all of these limits.
 const maxCallers = 2048
 
 // A Window is the inclusive range from which a delay is drawn.
@@ -62,9 +62,9 @@ type Params struct {
 	StepsMax     int64      // step limit; a run that exceeds it gets the verdict "unknown"
 }
 
-// IsScope reports whether p describes a scope: a small configuration meant for exhaustive model checking. A scope skips
-// random draws that would only enlarge the state space. It also has no healthy periods, so faults are limited only by
-// Budgets and the number of nemesis turns.
+// IsScope reports whether p describes a scope: a configuration small enough for exhaustive model checking. In a scope,
+// the cluster skips random choices that would only enlarge the state space. Faults can occur at any time rather than in
+// bursts, and are limited only by Budgets and Nemesis.Budget.
 func (p *Params) IsScope() bool { return p.Rounds > 0 }
 
 // Header returns the run's trace header, leaving the Parameters field unset. The header's Keys slice aliases p.Keys.
@@ -99,8 +99,9 @@ type WorkloadParams struct {
 	// progress. It must be between 1 and trace.JoinsMax.
 	JoinsMax int
 
-	// Tags gives each acquire a unique (key, lease) pair, even if the client can match frames to calls without one.
-	// Tagging lengthens some leases, so scenarios that compare clients set Tags to give every client the same leases.
+	// Tags forces the workload to adjust leases so that every pending acquire has a unique (key, lease) pair. Normally
+	// this is done only for clients that cannot report which call produced a request. Scenarios that compare clients
+	// set Tags so that every client is given the same leases.
 	Tags bool
 }
 

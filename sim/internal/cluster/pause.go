@@ -58,8 +58,8 @@ func (n *nemesis) pauseClient() {
 	}
 }
 
-// pauseHost injects f and pauses the process on host h for a random duration, chosen from eight evenly spaced values.
-// No other process may be paused.
+// pauseHost pauses the process on host h and records the pause as fault f. The duration is chosen at random from eight
+// evenly spaced values. pauseHost must not be called while another process is paused.
 func (n *nemesis) pauseHost(f fault.Fault, h network.Host) {
 	in := n.p.Nemesis.Pause
 	sevenths := n.withStream(choice.Clocks).choose("nemesis.pause-length", 8)
@@ -113,8 +113,8 @@ func (n *nemesis) postponeIfPaused(id int) bool {
 	return true
 }
 
-// slotPaused reports whether an event queue slot belongs to the paused process, for example its timer or an incoming
-// network delivery.
+// slotPaused reports whether an event queue slot belongs to the paused process. For example, a process owns the slots
+// for its timers and its incoming network traffic.
 func (n *nemesis) slotPaused(id int) bool {
 	use, i := n.useOf(id)
 	return use.host != nil && n.pause.hasHost(use.host(i))

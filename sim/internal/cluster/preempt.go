@@ -12,19 +12,19 @@ import (
 // In a guest (a Go client running as WebAssembly), goroutines normally run until they block, which hides races. The
 // Switch fault preempts the running goroutine so that another can run.
 //
-// A goroutine can be preempted only at a preemption point. Sync points come just before it takes a lock, waits, or uses
-// a channel or atomic variable. The remaining points are mostly function entries. A distance specifies which kind of
-// point to count and how many to count before switching.
+// A goroutine can be preempted only at a preemption point, of which there are two kinds. A sync point comes just before
+// the goroutine takes a lock, waits, or uses a channel or atomic variable. The other points are mostly function
+// entries. The next preemption is specified as a distance, such as "the third sync point from now".
 //
-// The client calls back into the preempter, so Distance and Preempted start with leave and end with enter, the reverse
-// of a call from the cluster into the client.
+// Distance and Preempted are callbacks from client code into the simulator. They therefore call [env.leave] on entry
+// and [env.enter] on return, the reverse of the usual order.
 
-// distanceBounds lists upper bounds on the distance to the next preemption. The preempter picks a random entry and then
-// a random distance from 1 to that bound.
+// distanceBounds lists limits on how many preemption points a client passes before it is preempted. The preempter picks
+// a random entry and then a random count from 1 to that limit.
 //
-// Most entries count sync points, because a step has only a few and preempting at the right one exposes nearly any
-// race. The number of other points depends on how the client is written, and can be large if it uses many small
-// functions for parsing or logging.
+// Most entries count only synchronization operations. A step contains few of these, and nearly any race can be exposed
+// by preempting at the right one. The remaining entries count other points, mostly function calls. Their limits vary
+// widely because some clients call many small functions for parsing or logging.
 var distanceBounds = [...]adapter.Distance{
 	{Points: 2, Sync: true}, {Points: 4, Sync: true}, {Points: 4, Sync: true}, {Points: 8, Sync: true},
 	{Points: 8, Sync: true}, {Points: 32, Sync: true}, {Points: 16}, {Points: 64}, {Points: 1024},
@@ -42,8 +42,9 @@ type preempter struct {
 // isShuttingDown reports whether the client's Close call is in progress.
 func (p preempter) isShuttingDown() bool { return p.all[p.client].closing && !p.all[p.client].closed }
 
-// raceRate returns the rate for f, a fault that provokes races. Shutdown code runs only once per client and would
-// otherwise get little coverage, so an enabled fault is injected at every opportunity during shutdown.
+// raceRate returns the current probability of f, a fault that provokes races. While the client is shutting down, any
+// nonzero probability is raised to 100%. Shutdown happens only once per client, so its races would otherwise rarely be
+// tested.
 func (p preempter) raceRate(f fault.Fault) uint16 {
 	rate := p.rate(f)
 	if rate > 0 && p.isShuttingDown() {
@@ -52,9 +53,11 @@ func (p preempter) raceRate(f fault.Fault) uint16 {
 	return rate
 }
 
-// Distance randomly decides whether to preempt the client and after how many preemption points. The zero Distance means
-// no preemption. The client calls Distance at the start of each step and after each preemption. The fault is not
-// recorded yet, because the step may end before reaching the chosen point.
+// Distance randomly chooses how many preemption points the client will pass before it is preempted. A zero result means
+// no preemption. The client calls Distance at the start of each step and after each preemption.
+//
+// The step may end before the chosen point is reached, so nothing appears in the trace until the client calls
+// Preempted.
 func (p preempter) Distance() (d adapter.Distance) {
 	p.leave()
 	scheduler := p.withStream(choice.Schedule)
@@ -71,15 +74,17 @@ func (p preempter) Distance() (d adapter.Distance) {
 	return d
 }
 
-// Passes reports whether the client should skip a preemption that is due and ask again at the next point. It can return
-// true only when the run's source is a [Locator].
+// Passes is called when the client is about to be preempted. If it returns true, the client keeps running and asks
+// again at the next preemption point. This lets a [Locator] choose the exact location. Without a Locator, Passes always
+// returns false.
 func (p preempter) Passes(point adapter.PreemptionPoint) bool {
 	l, ok := p.src.(*Locator)
 	return ok && l.passes(point)
 }
 
-// Preempted records the Switch fault when the client reaches the point chosen by Distance. where is the function the
-// goroutine was about to call. pause is how long the goroutine sleeps on the client's clock, or 0 if it only yields.
+// Preempted records that a goroutine was preempted at the point chosen by Distance. The arguments give the function
+// that the goroutine was about to call and the length of the pause on the client's clock. A pause of 0 means that the
+// goroutine only yields.
 func (p preempter) Preempted(where string, pause trace.Time) {
 	p.leave()
 	if l, ok := p.src.(*Locator); ok {
@@ -96,8 +101,9 @@ func (p preempter) Preempted(where string, pause trace.Time) {
 	p.enter()
 }
 
-// maybeHurryCaller may reschedule a caller to act while one of the client's goroutines is preempted for the given
-// pause. Callers act infrequently, so a call, cancellation or Close would almost never land in that window by chance.
+// maybeHurryCaller may bring a caller's next action forward so that it happens while one of the client's goroutines is
+// preempted. Callers act infrequently, so a call, cancellation or Close would almost never coincide with a preemption
+// by chance.
 func (p preempter) maybeHurryCaller(pause trace.Time) {
 	w := p.workload
 	if w.idle.begun || w.recovery.inProgress() { // Callers are waiting for the client's timers to expire.
@@ -107,8 +113,9 @@ func (p preempter) maybeHurryCaller(pause trace.Time) {
 		return
 	}
 
-	// Most callers have finished by the time Close runs, so let a finished caller make one more acquire. Allow only one
-	// at a time; otherwise the preemptions during each extra acquire would trigger several more.
+	// By the time Close runs, most callers have finished and cannot race with it, so let a finished caller make one
+	// extra acquire. Allow only one at a time to avoid a chain reaction: the extra acquire can itself be preempted
+	// several times, and each preemption could start another acquire.
 	callers := w.all[p.client*w.perClient:][:w.perClient]
 	acquires := func(v caller) bool { return v.state == acquiring || v.state == acquiringLate }
 	mayAcquireLate := p.isShuttingDown() && !slices.ContainsFunc(callers, acquires)
@@ -134,9 +141,9 @@ func (p preempter) maybeHurryCaller(pause trace.Time) {
 	w.schedule(v, Window{Max: pause / 2}) // The pause is on the client's clock, which may run fast.
 }
 
-// maybeCancelAtGrant may cancel an acquire that is about to receive its grant, while one of client c's goroutines or
-// threads is preempted for the given pause. This is the only time a cancellation can race with a grant, because a
-// client otherwise finishes handling each input before it gets the next.
+// maybeCancelAtGrant may cancel an acquire just as its grant arrives. It is called when one of client c's goroutines or
+// threads is preempted. At any other time, the client finishes handling one input before it gets the next, so the
+// cancellation and the grant could not race.
 func (cs *clients) maybeCancelAtGrant(c int, pause trace.Time) {
 	w := cs.workload
 	if w.rate(fault.CancelAtGrant) == 0 {
@@ -146,8 +153,9 @@ func (cs *clients) maybeCancelAtGrant(c int, pause trace.Time) {
 		if v.state != acquiring {
 			return false
 		}
-		// A real process's threads are preempted only while sending, before the grant, so for them a free lock means a
-		// grant is imminent. Goroutines can be preempted anywhere, so wait until the server has granted the lock.
+		// Look for an acquire that the server has already granted. That is not enough for clients that run as real
+		// processes, because they are preempted only while sending, before the server has seen the request. For those
+		// clients, also accept an acquire of a free lock, which is about to be granted.
 		lock := &cs.servers.server.Locks[v.key]
 		if !lock.Held {
 			return cs.p.Traits.Sockets

@@ -53,9 +53,9 @@ var (
 	probeMaxKey      = probe.New("wire.max-key")
 	probeNonASCIIKey = probe.New("wire.non-ascii-key")
 
-	// A server grants a lock with the Regrant option enabled, meaning it would answer a duplicate acquire with the same
-	// grant. The probe cannot count actual regrants, because a correct client never resends an acquire (rule
-	// no-resend).
+	// This probe counts grants made while the server's Regrant option is on. With that option, the server answers a
+	// duplicate acquire by repeating the grant. A probe for the repeats themselves would never be hit, because a
+	// correct client never resends an acquire (rule no-resend).
 	probeRegranting = probe.New("server.regranting")
 )
 
@@ -67,14 +67,14 @@ var overlapProbes = [...]probe.Probe{
 	network.EventClosed:   probeEnded,
 }
 
-// hitDialProbe hits probeDial if client c dials while at least two of its earlier connections have yet to end. Call it
-// before adding the new connection.
+// hitDialProbe counts dials made while the client still has at least two earlier connections. Call it before adding the
+// new connection.
 func (cs *clients) hitDialProbe(c int) {
 	cs.hitIf(cs.connsAfter(c, 0) >= 2, probeDial)
 }
 
-// hitClosedConnProbe is called for network events on k after client c has closed it. It hits the probe for the event's
-// kind if the client has already replaced k with a newer connection.
+// hitClosedConnProbe is called when a network event arrives on a connection that the client has closed. If the client
+// already has a newer connection, the coverage probe for that kind of event is incremented.
 func (cs *clients) hitClosedConnProbe(c int, k *clientConn, kind network.EventKind) {
 	cs.hitIf(cs.connsAfter(c, k.id) > 0, overlapProbes[kind])
 }
@@ -91,8 +91,8 @@ func (cs *clients) connsAfter(c int, id trace.ConnID) int {
 	return n
 }
 
-// hitGrantProbes is called when v receives a grant. It hits probeLeaseEnd if any caller on the same client has a lease
-// ending at this exact instant, and then records when the new lease ends.
+// hitGrantProbes is called when a caller receives a grant. It increments probeLeaseEnd if one of the client's earlier
+// leases expires at the same instant. It also saves the new lease's expiry time for future comparisons.
 func (w *workload) hitGrantProbes(v *caller) {
 	now := w.clients.local(v.client)
 	for k := range w.perClient {
@@ -103,8 +103,9 @@ func (w *workload) hitGrantProbes(v *caller) {
 	v.until = now + clock.Time(v.lease)*clock.Millisecond
 }
 
-// pickSharedGrant picks a grant for a Byzantine node to resend. It looks for two of client c's callers that received
-// the same grant and returns one of them, or nil. It hits probeSharedToken if either caller no longer holds the lock.
+// pickSharedGrant looks for a grant that was given to two of client c's callers, so that a Byzantine node can send it
+// yet again. It returns one of the two callers, or nil if there is no such grant. If either caller has since given up
+// the lock, probeSharedToken is incremented.
 func (w *workload) pickSharedGrant(c int) *caller {
 	for k := range w.perClient {
 		for other := range k {
@@ -162,8 +163,9 @@ func (cs *clients) hitSplitProbes(r replyStream) {
 		return
 	}
 
-	// A line feed terminates a frame everywhere except in the header, so a trailing line feed in a partial frame must
-	// be a header byte. Likewise, if appending a line feed does not complete the frame, the read ended in the header.
+	// A line feed ends a frame unless it is part of the binary header. This frame is incomplete, so if its last byte is
+	// a line feed, that byte is in the header. To detect any other split within the header, append a line feed and
+	// check whether the frame is still incomplete.
 	cs.hitIf(r.data[len(r.data)-1] == lineFeed, probeSplitAtLF)
 	r.data = append(r.data, lineFeed)
 	cs.hitIf(cs.endsInsideFrame(r), probeSplitHeader)

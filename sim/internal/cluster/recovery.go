@@ -8,13 +8,13 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// The recovery phase checks that the faults did the clients no lasting harm, like the liveness mode of TigerBeetle's
-// simulator. It starts once the faults have stopped and all other work is done. Every open client must first acquire a
+// The recovery phase checks that the clients work again after the faults have stopped. It is similar to the liveness
+// mode of TigerBeetle's simulator, and it starts once all other work is done. Every open client must first acquire a
 // free lock (the "recovers" guarantee) and then serve a short, ordinary workload.
 //
-// This workload needs no special checks. The contract waives most of its requirements during faults, but here nothing
-// disturbs the calls, so it applies in full. If a client does hit a problem, such as a connection that died unnoticed,
-// the usual exemptions apply and the phase continues.
+// The regular checkers are enough to verify that workload. They waive most requirements while faults are affecting a
+// client, but enforce all of them when nothing goes wrong. A client may still run into leftover damage, such as a
+// connection that died unnoticed. In that case the usual exemptions apply and the phase continues.
 //
 // The phase is divided into stages, and each stage into turns. In each turn, every client makes one call or a batch of
 // concurrent calls. The next turn starts only when all clients are done, so that one client's load cannot starve
@@ -73,8 +73,11 @@ type clientRecovery struct {
 // inProgress reports whether the recovery phase has started but not yet ended.
 func (r *recovery) inProgress() bool { return r.stage != beforeRecovery && r.stage != afterRecovery }
 
-// allCallers returns the number of callers per client, including extras for the recovery phase. The phase needs a
-// replacement for each caller that keeps a grant and, later, Crowd waiters plus one lock holder.
+// allCallers returns the number of callers per client, including the extra callers that the recovery phase needs for
+// two purposes:
+//
+//   - Up to keptMax callers stop early to save a grant for the phase, and each needs a replacement.
+//   - During the phase, one caller holds a lock while p.Crowd others wait for it.
 func (p *Params) allCallers() int {
 	if !p.Recovery {
 		return p.Callers
@@ -82,16 +85,17 @@ func (p *Params) allCallers() int {
 	return max(p.Callers+keptMax, p.Crowd+1)
 }
 
-// recoveryAttempts returns how many attempts a client gets to acquire a free lock. It allows two per node, one for a
-// connection that died silently and one for discovering that the node is not the leader, plus a margin of four.
+// recoveryAttempts returns how many attempts a client gets to acquire a free lock in the recovery phase. A correct
+// client may waste two attempts on each node: one on a connection that died silently, and one to learn that the node is
+// not the leader. Four more are added as a safety margin.
 func (p *Params) recoveryAttempts() int {
 	attempts := 4 + 2*p.Nodes
 	if p.Server.Admission == 0 {
 		return attempts
 	}
 
-	// The attempts so far are enough to reach the leader once. If the leader's handshake is slow, the client has to
-	// reach it again each time it doubles its dial timeout.
+	// The leader's handshake is slow, so the client's dials may time out until it has doubled its dial timeout enough
+	// times. After each timeout it may have to find the leader again, so allow a full set of attempts per doubling.
 	doublings := bits.Len64(uint64(2 * p.Traits.SlowLeader / p.Traits.ShortestTimeout))
 	return attempts * (1 + doublings)
 }
@@ -104,15 +108,18 @@ func (p *Params) recoveryAcquires() int {
 	return 2*p.recoveryAttempts() + failedKeysMax + 1 + p.Crowd + 1
 }
 
-// Overrun returns how far a correct client's call can normally run past its wait, on the client's clock. It allows one
-// timeout to get a connection, another for the reply, and the client's slack. It adds two seconds because the wait is
-// rounded up twice: at the call and again in the frame.
+// Overrun returns how long a call can normally continue after its requested wait has elapsed, assuming a correct
+// client. The result is measured on the client's clock and is the sum of:
+//
+//   - one timeout to connect and another to receive the reply;
+//   - two seconds, because the wait is rounded up once when the call is made and again when the request is encoded;
+//   - the time the client is allowed for reacting to an input (its slack).
 func (p *Params) Overrun() clock.Time {
 	return 2*p.Traits.LongestTimeout + 2*clock.Second + p.Traits.Slack
 }
 
-// recoveryGap returns the delay between calls in the recovery phase. It exceeds the client's slack even on a slow
-// clock, so a call never races with the previous call's reply.
+// recoveryGap returns the delay between calls in the recovery phase. The delay gives the client time to finish handling
+// one reply before the next call starts, even if its clock runs slow.
 func (p *Params) recoveryGap() clock.Time { return 2*p.Traits.Slack + 4*clock.Millisecond }
 
 // numSharedKeys returns the number of keys available to ordinary acquires. These keys come first in Params.Keys.
@@ -147,10 +154,11 @@ func (w *workload) noteFailedKey(v *caller) {
 	t.numKeys = min(t.numKeys+1, failedKeysMax)
 }
 
-// keepForRecovery may set aside v's grant for the recovery phase to release. It is called when a release fails or v
-// forgets to release. It returns the caller that should continue v's work.
+// keepForRecovery may save a caller's unreleased grant so that the recovery phase can release it later. It is called
+// when a release fails or the caller forgets to release.
 //
-// If v keeps the grant, a spare caller takes over, because an adapter can release only each caller's latest grant.
+// An adapter can release only a caller's most recent grant, so a caller whose grant is saved must stop acquiring locks.
+// In that case keepForRecovery returns a spare caller to take over the remaining work. Otherwise it returns v.
 func (w *workload) keepForRecovery(v *caller, forgotten bool) (next *caller) {
 	t := &w.recovery.clients[v.client]
 	switch {
@@ -185,8 +193,8 @@ func (w *workload) findCaller(c int, match func(*caller) bool) *caller {
 	return nil
 }
 
-// advanceRecovery starts the next turn of the recovery phase, unless an open client still has a busy caller. After the
-// last turn, it schedules the clients to be closed.
+// advanceRecovery starts the recovery phase's next batch of calls once every open client has finished its earlier
+// calls. When no batches remain, it schedules the clients to be closed.
 func (w *workload) advanceRecovery() {
 	r := &w.recovery
 	for c := range w.p.Clients {
@@ -272,8 +280,8 @@ func (w *workload) delayOfTurn() clock.Time {
 		// while disconnected would use up its attempts before it could connect.
 		return 2 * w.p.Overrun()
 	case !r.settled:
-		// Even after serving a call, a client may refuse others until its longest timeout has elapsed since the last
-		// disturbance.
+		// One successful call does not mean that the client has fully recovered. It may still reject calls until its
+		// longest timeout has passed since the last disturbance, so wait at least that long.
 		return w.p.Overrun()
 	}
 	return w.p.recoveryGap()
@@ -313,8 +321,9 @@ func (w *workload) callInRecovery(v *caller) {
 	w.clients.step(v.client)
 }
 
-// holdInRecovery handles a grant to v during the recovery phase, either scheduling its release or keeping it for a
-// later stage. If mayRelease is false, a forged grant may have used the same token, so v never releases the lock.
+// holdInRecovery handles a lock granted during the recovery phase. It either schedules the release or keeps the lock
+// for a later stage. If mayRelease is false, the lock is abandoned instead, because the client has received the same
+// token before and cannot release it twice.
 func (w *workload) holdInRecovery(v *caller, mayRelease bool) {
 	r := &w.recovery
 	r.clients[v.client].served = true
@@ -327,11 +336,12 @@ func (w *workload) holdInRecovery(v *caller, mayRelease bool) {
 	w.finish(v)
 }
 
-// maybeRepeatAttempt may schedule a retry of v's failed acquire, and reports whether it did.
+// maybeRepeatAttempt schedules one quick retry if the client immediately rejected an attempt to acquire its free lock
+// in the recovery phase. It reports whether a retry was scheduled.
 //
-// A disconnected client may refuse a call immediately and dial in the background. If it also closes idle connections,
-// the new connection would be gone before the next regular attempt. An immediate refusal is therefore retried once,
-// after a delay long enough for the dial to complete but too short for any client timeout to expire.
+// A disconnected client may reject a call and start dialing in the background. Regular attempts are far apart, so a
+// client that also closes idle connections would be disconnected again every time. The retry comes late enough for the
+// dial to complete, but before any of the client's timeouts can expire.
 func (w *workload) maybeRepeatAttempt(v *caller) (scheduled bool) {
 	r := &w.recovery
 	t := &r.clients[v.client]

@@ -25,17 +25,17 @@ func recovering() cluster.Params {
 	return p
 }
 
-// A phase is what one client has gone through in a recovery phase.
+// A phase records what one client did during the recovery phase.
 type phase struct {
 	attempts []uint8
 	outcomes map[trace.Outcome]int
-	keys     map[int16]bool  // those that it has acquired
-	released map[uint64]bool // the tokens
+	keys     map[int16]bool  // keys the client tried to acquire
+	released map[uint64]bool // tokens the client tried to release
 	open     int
 	mostOpen int
 }
 
-// watchRecovery runs p, and returns the recovery phase of each client. It passes the earlier events to before.
+// watchRecovery runs p and returns each client's recovery phase. Earlier events are passed to the callback.
 func watchRecovery(t *testing.T, p *cluster.Params, src choice.Source, before func(*trace.Event)) ([]phase, rule.Set) {
 	phases := make([]phase, p.Clients)
 	begun, faulty := false, false
@@ -92,7 +92,7 @@ func TestEveryClientGoesThroughEachOutcome(t *testing.T) {
 
 func TestStuckClientDoesNotBlockOthers(t *testing.T) {
 	p := recovering()
-	p.Rates[fault.WrongSecret] = choice.ProbOne // of the last client
+	p.Rates[fault.WrongSecret] = choice.ProbOne // affects only the last client
 	phases, broken := watchRecovery(t, &p, &choice.Replay{}, func(*trace.Event) {})
 	require.Equal(t, rule.SetOf("recovers"), broken)
 	require.Equal(t, []uint8{6, 6, 5, 5, 4, 4, 3, 3, 2, 2, 1}, phases[1].attempts, "it refuses each at once")

@@ -7,9 +7,9 @@ import (
 	"ticketing/model/wire03"
 )
 
-// The protocol allows replies to arrive in any order. The faults in this file exercise that by making a node commit
-// requests out of order or hold back a reply while later ones overtake it. Unlike most faults, they stay active between
-// bursts.
+// The protocol allows replies to arrive in any order. To test that clients cope, the faults in this file make a node
+// commit requests out of order or delay one reply while sending later ones. Unlike most faults, these also occur
+// between fault bursts.
 
 // maybeReorder may swap node n's oldest uncommitted request with a later one, so that the later request is committed
 // and answered first.
@@ -31,8 +31,8 @@ type heldFrame struct {
 
 func (h *heldFrame) bytes() []byte { return h.frame[:h.size] }
 
-// heldReplySlots returns the number of event queue slots needed for delayed replies. Every slot slows down the queue,
-// so it returns one per connection if the HoldReply fault is enabled, and 0 otherwise.
+// heldReplySlots returns the number of event queue slots needed for delayed replies: one per connection, or none if the
+// HoldReply fault is disabled. Unused slots would slow down the queue.
 func (s *servers) heldReplySlots() int {
 	if s.p.Rates[fault.HoldReply] > 0 {
 		return s.p.Net.Conns

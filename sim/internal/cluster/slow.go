@@ -21,8 +21,8 @@ type slowdown struct {
 // active reports whether a node is slow.
 func (s *slowdown) active() bool { return s.work != 0 }
 
-// slowCommitTimes lists the possible durations of a slow commit. At the longest duration, a backlog of just a few
-// requests triggers a client's timeouts.
+// slowCommitTimes lists the possible durations of a slow commit. The largest is long enough that a backlog of just a
+// few requests makes a client time out.
 var slowCommitTimes = [...]clock.Time{
 	8 * clock.Millisecond, 32 * clock.Millisecond, 128 * clock.Millisecond, 512 * clock.Millisecond,
 }

@@ -43,8 +43,8 @@ func (c *Cluster) CopyFrom(src *Cluster) {
 	e.log.checker.CopyFrom(from.log.checker)
 }
 
-// CopyTo is like clone.CopyFrom(c) but also verifies that the clients copy themselves correctly. If a client panics or
-// its copy encodes differently, CopyTo fails c's run and returns false.
+// CopyTo is like clone.CopyFrom(c) but also verifies that the clients copy themselves correctly. If a client panics, or
+// a copy's encoded state differs from the original's, CopyTo records a failure in c and returns false.
 func (c *Cluster) CopyTo(clone *Cluster) (ok bool) {
 	defer c.recoverClient()
 	encodings := make([][]byte, len(c.clients.all))
@@ -77,9 +77,10 @@ func (c *Cluster) Guard(f func()) {
 // nonterminating. The longest terminating runs take about a hundred steps.
 const ScopeStepsMax = 2048
 
-// CheckLivelock fails a model checker run if it has returned to an earlier state or taken ScopeStepsMax steps. seen
-// maps each earlier state's encoding to its step, and CheckLivelock adds the current state to it. It does nothing if
-// the run has halted or the clients cannot encode their state.
+// CheckLivelock fails a model checker run that has returned to an earlier state or taken ScopeStepsMax steps. It does
+// nothing if the run has halted or the clients cannot encode their state.
+//
+// The seen map records the step at which each encoded state was reached. CheckLivelock adds the current state to it.
 func (c *Cluster) CheckLivelock(seen map[string]int64) {
 	if c.Halted() {
 		return
@@ -99,8 +100,8 @@ func (c *Cluster) CheckLivelock(seen map[string]int64) {
 	seen[encoding] = c.Steps()
 }
 
-// TakeLog lets the clone c continue another cluster's run by taking over its step count, hash, listeners and trace
-// function.
+// TakeLog moves the step count, hash, listeners and trace function from another cluster to c. This allows a clone to
+// continue the original's run.
 func (c *Cluster) TakeLog(from *Cluster) {
 	l := &c.env.log
 	old := &from.env.log
@@ -113,8 +114,8 @@ func (c *Cluster) TakeLog(from *Cluster) {
 	old.trace = nil
 }
 
-// AppendState appends the canonical encoding of c's state to dst. Within a scope, clusters with the same encoding
-// behave identically given the same draws.
+// AppendState appends the canonical encoding of c's state to dst. If two clusters in the same model checker scope have
+// equal encodings, they will behave identically given the same random choices.
 func (c *Cluster) AppendState(dst []byte) []byte {
 	e := encoder{Encoder: state.Encoder{Dst: dst}, now: c.Now()}
 	e.Bool(c.env.healthy)
@@ -138,9 +139,11 @@ func (c *Cluster) AppendState(dst []byte) []byte {
 	return c.env.log.checker.AppendState(e.now, readings, e.Dst)
 }
 
-// CanonicalConn returns a connection's canonical identity, for observers that encode their state alongside AppendState.
-// number ranks the connection by age among the client's connections, starting at 1. offset is the position in the
-// client's byte stream of the in-flight write's first request. Both are 0 if the connection has ended.
+// CanonicalConn helps observers encode their state consistently with AppendState, which omits raw connection IDs and
+// stream offsets. It returns two values, both 0 if the connection has ended:
+//
+//   - number replaces the ID. The client's connections are numbered from 1, oldest first.
+//   - offset is the origin for relative offsets. It is the stream position of the first request being written.
 func (c *Cluster) CanonicalConn(client int16, id trace.ConnID) (number, offset uint64) {
 	k := c.clients.connOf(int(client), id)
 	if k == nil {
@@ -149,12 +152,12 @@ func (c *Cluster) CanonicalConn(client int16, id trace.ConnID) (number, offset u
 	return k.rank(c.clients.all[client].conns), k.outgoingOffset
 }
 
-// StartedOutOfOrder reports whether any callers or clients started out of index order. A client counts as started once
-// its first caller has. The model checker prunes such states as a form of symmetry reduction.
+// StartedOutOfOrder reports whether a caller or client has started before one with a lower index. The model checker
+// skips such states as a form of symmetry reduction. (A client starts when its first caller does.)
 //
-// Pruning is safe because requests do not depend on the caller's index, so callers that have not started are
-// interchangeable and every pruned run has an in-order equivalent. The same holds for clients, because scopes have no
-// jitter or clock drift to distinguish them.
+// Skipping these states is safe because callers are interchangeable until they start: a run in which caller 1 goes
+// first mirrors a run in which caller 0 does. Clients are interchangeable too, because model checking disables the
+// jitter and clock drift that would distinguish them.
 func (c *Cluster) StartedOutOfOrder() bool {
 	p := &c.env.p
 	if c.env.enabled(fault.CloseAgain) {

@@ -13,7 +13,7 @@ import (
 	"ticketing/sim/simtest/long"
 )
 
-// collectTrace collects the sentences of all further events of w.
+// collectTrace collects the text of all of c's subsequent events.
 func collectTrace(c *cluster.Cluster) *[]string {
 	var lines []string
 	c.SetTrace(func(f *trace.Event) {

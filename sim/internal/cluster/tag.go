@@ -7,12 +7,12 @@ import (
 	"ticketing/model/wire03"
 )
 
-// A tag identifies an acquire by its arguments. The trace must link each acquire request to its call, but some clients
-// cannot report that link. For these clients, the workload adjusts leases so that every pending call has a unique tag,
-// and then finds the call from the key and lease in the request.
+// A tag identifies an acquire by its arguments. The trace must show which call produced each acquire request, but some
+// clients cannot report this. For these clients, the workload adjusts leases so that every pending call has a unique
+// tag. The key and lease in a request are then enough to find the call.
 //
-// A client may sometimes write a request after its call has returned. Such a call's tag is retired for a while, so that
-// the late request is not attributed to a newer call.
+// Sometimes a client writes a request after the call has already returned. When that is possible, the tag is retired
+// (withheld from reuse for a while) so that the late request is not attributed to a newer call.
 type tag struct {
 	client int
 	key    int16
@@ -39,17 +39,18 @@ func (w *workload) noteWritten(c int, op trace.OpID) {
 	}
 }
 
-// mayWriteAfter reports whether the client might still write the request for v's acquire after the call returned the
+// mayWriteAfter reports whether the client might still send an acquire request after the call has returned with the
 // given outcome. This can happen in two cases:
 //
-//   - The outcome is in doubt, such as Indeterminate.
-//   - The call was granted before its request was written, because a faulty node guessed the owner and forged a grant.
+//   - The outcome (Indeterminate, for example) leaves open whether the request takes effect.
+//   - A faulty node guessed the owner ID and forged a grant before the request was even written.
 func (v *caller) mayWriteAfter(outcome trace.Outcome) bool {
 	return outcome.InDoubt() || !v.written && (outcome == trace.Granted || outcome == trace.Declined)
 }
 
-// retiredMax limits the number of retired tags. Each retired tag can lengthen a later lease by a second, so without a
-// limit a long run would overflow wire 0.4's one-byte lease field.
+// retiredMax limits how many tags are withheld from reuse. To avoid a retired tag, uniqueLease adds a second to the
+// lease. Without a limit, leases in a long run would keep growing until they overflowed the one-byte lease field in
+// wire 0.4.
 const retiredMax = 96
 
 // retire prevents t from being reused until retiredMax more tags have been retired.
@@ -60,8 +61,8 @@ func (w *workload) retire(t tag) {
 	w.retired = append(w.retired, t)
 }
 
-// uniqueLease returns a lease that makes t distinct from all pending and retired tags. It searches upward from t.lease
-// in one-second increments, wrapping around to one second after the wire format's maximum.
+// uniqueLease returns a lease that makes the tag unique. Starting from t.lease, it adds one second at a time until the
+// tag is neither in use nor retired. The search wraps around to one second after wire03.MaxSeconds.
 func (w *workload) uniqueLease(t tag) uint32 {
 	for range wire03.MaxSeconds {
 		if w.acquireOp(t) == 0 && !slices.Contains(w.retired, t) {

@@ -12,17 +12,17 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// hasty is a client that returns the same outcome for each acquire at once, and writes nothing.
+// hasty is a client that immediately returns the same outcome for every acquire and writes nothing.
 type hasty struct {
 	scripted
 	outcome  trace.Outcome
 	acquires int
-	tags     map[keyAndLease]bool // those of its acquires
+	tags     map[keyAndLease]bool // tags of the acquires so far
 }
 
 type keyAndLease struct {
 	key     string
-	seconds uint32 // of the lease, rounded up as in a request
+	seconds uint32 // lease, rounded up as in a request
 }
 
 func (h *hasty) Step(_ trace.Time, in *adapter.Input) ([]adapter.Effect, error) {

@@ -6,19 +6,20 @@ import (
 	"ticketing/model/wire03"
 )
 
-// The faults in this file make a node send replies that match no request. A client may treat an unsolicited grant as an
-// orphan (a grant whose caller gave up) and release it. These faults test that it never frees a lock in use by doing
-// so. Each forged reply is tainted (reported to the checkers), so that the client is not blamed for believing it.
+// The faults in this file make a node send replies that match no request. A client may assume that an unsolicited grant
+// was meant for a caller that gave up, and release it. These faults test that such a release never frees a lock that is
+// still in use. Each forged reply is reported to the checkers, so that the client is not blamed for believing it.
 
-// sendUnsolicited sends an unsolicited reply on conn and records it as fault f. Two kinds of reply are recorded as
-// their own faults instead: ByzantineReleaseReply and ByzantineOwnGrant.
+// sendUnsolicited sends a reply that matches no request on conn. The trace normally attributes the reply to fault f,
+// but uses ByzantineReleaseReply or ByzantineOwnGrant if one of those more specific faults applies.
 func (b *byzantine) sendUnsolicited(conn int32, f fault.Fault) {
 	b.conn = conn
 	b.dialect.unsolicited(b, f)
 }
 
-// unsolicited03 implements sendUnsolicited for wire 0.3. It usually sends a grant with one of the client's own owner
-// IDs, so that the grant looks like an orphan. Sometimes it sends a release reply instead.
+// unsolicited03 implements sendUnsolicited for wire 0.3. It usually sends a grant with an owner ID that the client
+// generated, so that the grant looks like a late reply to an abandoned acquire. Sometimes it sends a release reply
+// instead.
 func (b *byzantine) unsolicited03(f fault.Fault) {
 	s := &b.servers.server
 	hasIssuedTokens := s.Token > b.p.Server.FirstToken
@@ -42,8 +43,8 @@ func (b *byzantine) unsolicited03(f fault.Fault) {
 	case kind == holdersToken && l.Held:
 		b.forged.Token = l.Token // Releasing this token would free a lock that is in use.
 	case kind == earlierToken && hasIssuedTokens:
-		// On the client, this token could be in any state: held or abandoned by a caller, part of an in-flight grant or
-		// release, or queued for release as an orphan.
+		// A recent token exercises many client states. A caller may be holding the lock or may have abandoned it, the
+		// real grant may still be in flight, or a release may be queued or in progress.
 		b.forged.Token = b.recentToken()
 	default:
 		s.Token++
@@ -55,16 +56,18 @@ func (b *byzantine) unsolicited03(f fault.Fault) {
 	b.write(wire03.Append(b.out, &b.forged))
 }
 
-// issuedOwner picks the owner for a forged grant on b.conn. It usually picks an owner the client has used, because a
-// client releases an orphan only if it generated the owner itself (rule held-grant in client/POLICY.md). It favors the
-// client's first owner, whose acquire has most likely finished. Sometimes it returns a slightly altered owner instead.
+// issuedOwner picks the owner ID for a forged grant on b.conn. The goal is to trick the client into releasing the
+// grant, which it will do only if it recognizes the ID as its own (rule held-grant in client/POLICY.md).
+//
+// The usual choice is the first ID the client used, because that acquire has most likely finished. Occasionally
+// issuedOwner picks the latest ID or a slightly altered one.
 func (b *byzantine) issuedOwner() uint64 {
 	c := int(b.clients.dialers[b.conn].client)
 	cl := &b.clients.all[c]
 	first, last := cl.firstOwner, cl.lastOwner
 	if !cl.hasOwners {
-		// The client has not written an acquire yet, but one may be waiting for the handshake, so guess its owner. A
-		// wrong guess is harmless: the client just sees an unknown owner.
+		// The client has not sent any owner IDs yet. It may have an acquire waiting for the handshake to finish, so
+		// guess the first ID it will use. If the guess is wrong, the client just sees an unknown owner.
 		return b.ownerBase(c) + 1
 	}
 
@@ -79,9 +82,9 @@ func (b *byzantine) issuedOwner() uint64 {
 	return first
 }
 
-// forgeOwnGrant picks one of the client's callers and copies the key and token of its latest grant into b.forged. It
-// prefers a grant that was given to two callers. If no caller has received a grant, it changes nothing and returns
-// false.
+// forgeOwnGrant copies into b.forged the key and token of a grant that the client has already received. It chooses
+// among the callers' most recent grants, preferring one that was given to two callers. If there are none, it returns
+// false and leaves b.forged unchanged.
 func (b *byzantine) forgeOwnGrant() bool {
 	w := b.clients.workload
 	client := int(b.clients.dialers[b.conn].client)
@@ -108,8 +111,8 @@ func (b *byzantine) recentToken() uint64 {
 	return b.servers.server.Token - back*(1+b.p.Server.TokenStep)
 }
 
-// sendReleaseReply sends "released" or "not found" for a recent token and a random key. The token's real release may be
-// in flight, already finished or not yet started.
+// sendReleaseReply forges a "released" or "not found" reply with a recent token and a random key. The reply may arrive
+// before, during or after the real release of that token.
 func (b *byzantine) sendReleaseReply() {
 	b.injectHere(fault.ByzantineReleaseReply)
 	b.forged = wire.Message{Op: oneOf(b, "byzantine.op", wire.OpNotFound, wire.OpReleased)}
@@ -120,9 +123,11 @@ func (b *byzantine) sendReleaseReply() {
 	b.write(wire03.Append(b.out, &b.forged))
 }
 
-// answerLeaderCheck implements the ByzantineFalseLeader fault, which the caller has already recorded. A leader check is
-// a no-op release that only the leader can commit, so replying to it immediately makes any node look like the leader.
-// The node then processes the request as usual, so if it really is the leader, the client gets two replies.
+// answerLeaderCheck makes a node pretend to be the leader. Clients identify the leader by sending a no-op release that
+// only the leader can commit, and this node replies without committing it. The request is then processed as usual, so
+// if the node really is the leader, the client gets two replies.
+//
+// The caller must already have recorded the ByzantineFalseLeader fault.
 func (b *byzantine) answerLeaderCheck(conn int32, check *wire.Message) {
 	b.conn = conn
 	b.forged = *check

@@ -9,8 +9,9 @@ import (
 	"ticketing/model/wire04"
 )
 
-// A wire 0.4 reply identifies its request only by ID. To make traces look the same for both wire formats, the cluster
-// assigns each acquire frame a unique owner and annotates each reply with its request's key and owner or token.
+// A wire 0.4 reply identifies its request only by ID, whereas a wire 0.3 reply repeats the request's fields. To make
+// traces look the same for both formats, the cluster invents a unique owner for each acquire and copies the missing
+// fields from each request to its reply.
 //
 // In this file, "slot" means a wire 0.4 node index, not an event queue slot.
 
@@ -33,8 +34,8 @@ var dialect04 = dialect{
 	unsolicited:   (*byzantine).unsolicited04,
 }
 
-// A numberedRequest is a wire 0.4 request written by a client. The cluster keeps every request so that it can resolve
-// the IDs in replies. They are left out of the state encoding because the model checker does not use wire 0.4.
+// A numberedRequest is a wire 0.4 request written by a client. The cluster keeps all of them so that it can match
+// replies to requests by ID. The model checker does not use wire 0.4, so its state encoding omits these requests.
 type numberedRequest struct {
 	at framePosition
 	wire.Message
@@ -71,9 +72,11 @@ func (e *env) requestOf(conn dialer, id uint64) wire.Message {
 	return wire.Message{}
 }
 
-// parseReply04 implements dialect.parseReply for wire 0.4, where a node sends the challenge, then the authentication
-// result, then replies. It fills in the fields a reply would have on wire 0.3: the request's key and owner or token, or
-// the leader's address.
+// parseReply04 implements dialect.parseReply for wire 0.4. A node's first two frames are the challenge and the
+// authentication result, and the rest are replies.
+//
+// To make replies look like those of wire 0.3, parseReply04 copies the missing fields from the matching request and
+// converts the leader's slot number to an address.
 func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int, error) {
 	switch at.offset {
 	case 0:
@@ -89,8 +92,8 @@ func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int,
 	request := e.requestOf(at.dialer, m.ID)
 	err = wire04.CheckReply(m, request.Op, e.p.Nodes)
 	if err == wire04.ErrKind && request.ID == 0 {
-		// ErrKind means the reply does not fit its request, such as a grant for a release. Here no request has this ID,
-		// so the reply is unmatched rather than malformed.
+		// ErrKind means that the reply is of the wrong kind for its request. In this case there is no request with that
+		// ID at all, so treat the reply as unsolicited rather than malformed.
 		err = nil
 	}
 	if err != nil {

@@ -32,9 +32,9 @@ const (
 // Every call follows the same sequence:
 //
 //  1. The workload builds a trace event and a client input.
-//  2. inject emits the event and counts the fault that caused the call, if any.
-//  3. clients.step passes the input to the client.
-//  4. completed receives the outcome, in the same step or a later one.
+//  2. [env.inject] emits the event and counts the fault that caused the call, if any.
+//  3. [clients.step] passes the input to the client.
+//  4. [workload.completed] receives the outcome, in the same step or a later one.
 type workload struct {
 	component `state:"own"`
 	clients   *clients `state:"own"`
@@ -48,8 +48,8 @@ type workload struct {
 	recovery recovery  `state:"unused: no scope has a recovery phase"`
 }
 
-// A caller simulates application code using a client. In each round it waits for a think time, then acquires, holds and
-// releases a lock.
+// A caller simulates application code that uses a client. In each round it waits for a while, acquires a lock, holds
+// it, and releases it.
 type caller struct {
 	state      callerState
 	left       int16  // remaining acquires; used only in model checker scopes
@@ -94,8 +94,9 @@ func (v *caller) isBetweenCalls() bool {
 	return false
 }
 
-// releaseOp matches a release frame to a call. It returns client c's first pending release with the given key and
-// token, or 0 if there is none, as when the client releases an orphaned grant on its own.
+// releaseOp finds the call that produced a release request. It returns client c's first pending Release call with the
+// given key and token. It returns 0 if there is none, which happens when the client releases an unwanted grant on its
+// own.
 func (w *workload) releaseOp(c int, key int16, token uint64) trace.OpID {
 	for k := range w.perClient {
 		v := w.of(c, k)
@@ -173,8 +174,9 @@ func (w *workload) act(v *caller) {
 
 // startRound starts an acquire, unless the workload is over or the caller closes its client instead.
 func (w *workload) startRound(v *caller) {
-	// confirm always succeeds in a seeded run but fails once a replay runs out of recorded draws. This keeps a
-	// recording truncated by the shrinker from running thousands more operations.
+	// The shrinker shortens a failing run by truncating its recorded random choices. When the recording runs out,
+	// w.confirm returns false, and the workload ends instead of running thousands more operations. In a normal run,
+	// w.confirm always returns true.
 	if w.opsLeft > 0 && !w.confirm("caller.go-on") {
 		w.opsLeft = 0
 	}
@@ -199,8 +201,9 @@ func (w *workload) startRound(v *caller) {
 // Otherwise all callers share the Params.Ops budget.
 func (w *workload) hasWork(v *caller) bool { return v.left > 0 || w.opsLeft > 0 }
 
-// mayClose reports whether a fault may close a client before its callers are done. Clients never reopen, so this is
-// allowed only near the end of the workload, where it cannot cut a long run short.
+// mayClose reports whether a fault may close a client before its callers are done. A closed client never reopens, so
+// closing it too soon would waste most of a long run. An early close is therefore allowed only near the end of the
+// workload.
 func (w *workload) mayClose() bool { return w.opsLeft <= 100 }
 
 // acquire makes v call Acquire with a random key, wait and lease. Faults may add a deadline, pass a context that is
@@ -241,9 +244,9 @@ func (w *workload) deadlineIn(v *caller, fromNow clock.Time) clock.Time {
 	return cmp.Or(w.clients.local(v.client)+fromNow, -1)
 }
 
-// endContext gives the call a context that is already done, as often happens with a deferred release. It randomly
-// chooses between a cancelled context and an expired one. It returns the relative deadline, which is negative for an
-// expired context and 0 for a cancelled one.
+// endContext gives the call a context that is already done, as often happens when an application defers Release. The
+// context is either cancelled or past its deadline, chosen at random. The result is the deadline relative to now (a
+// negative duration), or 0 if the context has no deadline.
 func (w *workload) endContext(v *caller, call *adapter.Input) (deadline clock.Time) {
 	call.Cancelled = true
 	if w.p.Traits.Deadlines && w.choose("caller.timed-out", 2) == 1 {
@@ -253,21 +256,21 @@ func (w *workload) endContext(v *caller, call *adapter.Input) (deadline clock.Ti
 	return deadline
 }
 
-// tagged reports whether each acquire gets a tag: a (key, lease) pair that is unique among its client's pending
-// acquires. Tags are required if the client cannot report which call a frame belongs to. A scenario can also request
-// them.
+// tagged reports whether each of a client's pending acquires must have a unique (key, lease) pair; see [tag]. This is
+// necessary if the client cannot report which call produced a request. A scenario can also force it by setting
+// WorkloadParams.Tags.
 func (w *workload) tagged() bool {
 	return w.p.Workload.Tags || w.clients.all[0].process.attributor == nil
 }
 
 // beginAcquire prepares an acquire of v.key with the given wait and lease, in milliseconds. It returns the
-// AcquireCalled event and the client input. The calling code may modify both, and must then emit the event and step the
-// client.
+// AcquireCalled event and the client input, both of which may still be modified. To make the call, emit the event and
+// then call clients.step.
 func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *adapter.Input) {
 	v.lease = trace.RoundUpToSeconds(lease)
 	if w.tagged() {
-		// Pass durations that need no rounding. The lease in the frame must match the tag exactly, and we do not know
-		// how this client rounds fractional seconds.
+		// The request will be matched to this call by its key and lease, so the lease must reach the wire unchanged. We
+		// do not know how this client rounds fractional seconds, so pass durations that need no rounding.
 		v.lease = w.uniqueLease(v.tag())
 		lease = v.lease
 		wait = w.p.Traits.Wire.Wait(wait)
@@ -291,8 +294,8 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *a
 	return e, in
 }
 
-// drawWaitAndLease returns a random wait and lease, in milliseconds. The wait is WaitsMax, WaitsMax/8 or 0, but at
-// least WaitsMin. The lease is one of four evenly spaced values from LeaseMin to LeaseMax.
+// drawWaitAndLease returns a random wait and lease, in milliseconds. The wait is WaitsMax, WaitsMax/8 or 0, raised to
+// WaitsMin if necessary. The lease is one of four evenly spaced values from LeaseMin to LeaseMax.
 func (w *workload) drawWaitAndLease() (wait, lease uint32) {
 	p := &w.p.Workload
 	wait = p.WaitsMax
@@ -321,9 +324,11 @@ func (w *workload) cancel(v *caller, part int, f fault.Fault) {
 	w.clients.step(v.client)
 }
 
-// maybeCancelLate may make v cancel a call that has already returned; v must have no pending calls. Real callers do
-// this whenever a context or abort signal outlives the call, and the client must ignore it. The fault catches leftover
-// cancellation handlers, which could close a connection that other callers need.
+// maybeCancelLate may cancel a call that has already returned, as happens in practice whenever a context or abort
+// signal outlives its call. The client must ignore the cancellation. This catches leftover cancellation handlers, which
+// could close a connection that other callers need.
+//
+// The caller v must have no pending calls.
 func (w *workload) maybeCancelLate(v *caller) {
 	if v.returned == 0 || !w.draws(fault.LateCancel) {
 		return
@@ -332,8 +337,9 @@ func (w *workload) maybeCancelLate(v *caller) {
 	w.cancel(v, w.chooseWhere("caller.which-returned", trace.NumParts, hasReturned), fault.LateCancel)
 }
 
-// endHold makes v either release its lock or abandon it and let it expire. Before releasing, it randomly decides
-// whether v will also start concurrent releases, cancel a release, or release again after they all return.
+// endHold makes a caller release its lock. Under the Forget fault, the caller lets the lease expire instead. Before a
+// release, endHold decides at random whether the caller will go on to start concurrent releases, cancel a release, or
+// release the lock a second time.
 func (w *workload) endHold(v *caller) {
 	p := &w.p.Workload
 	if w.recovery.inProgress() { // Inject no caller faults during recovery.
@@ -362,8 +368,8 @@ func (w *workload) endHold(v *caller) {
 	w.release(v, trace.PartRelease, cause)
 }
 
-// release makes v call Release; part identifies the call within v's round. f is the fault that caused an extra release,
-// or fault.None for a regular one.
+// release makes a caller release its lock. The part number distinguishes concurrent releases of the same grant. If this
+// is an extra release caused by a fault, f identifies the fault; otherwise f is fault.None.
 func (w *workload) release(v *caller, part int, f fault.Fault) {
 	v.open |= 1 << part
 	op := trace.OpOf(v.index, part)
@@ -387,24 +393,24 @@ func (w *workload) release(v *caller, part int, f fault.Fault) {
 	w.clients.step(v.client)
 }
 
-// maybeScheduleJoinOrCancel schedules v to act again while its upcoming release is pending, either to start a
-// concurrent release or because a fault will cancel one.
+// maybeScheduleJoinOrCancel is called just before a caller starts a release. It may schedule a follow-up action that
+// either starts a concurrent release or cancels a pending one; see joinOrCancel.
 func (w *workload) maybeScheduleJoinOrCancel(v *caller) {
 	if v.joins > 0 || w.draws(fault.CancelRelease) {
 		w.schedule(v, w.p.Workload.CancelIn)
 	}
 }
 
-// joinOrCancel runs v's turn while a release is pending. It either starts a concurrent release of the same grant (a
-// join) or cancels a pending release.
+// joinOrCancel performs a caller's next action while it has a release pending. The caller either starts a concurrent
+// release of the same grant (a join) or cancels a pending release.
 func (w *workload) joinOrCancel(v *caller) {
 	if v.joins == 0 { // With no releases left to start, this turn must be a cancellation.
 		w.cancelRelease(v)
 		return
 	}
 
-	// Sometimes cancel a release before starting the next, but never the only pending one. That would end the round
-	// before the remaining releases could start.
+	// Sometimes cancel a release before starting the next one, but always leave at least one pending. Once none are
+	// pending, the caller moves on and would never start its remaining releases.
 	if bits.OnesCount8(v.openReleases()) > 1 && w.draws(fault.CancelRelease) {
 		w.schedule(v, w.p.Workload.CancelIn)
 		w.cancelRelease(v)
@@ -465,8 +471,8 @@ func (w *workload) completed(c int, result *adapter.Effect) {
 	}
 }
 
-// findOpenCall looks up op among client c's pending acquires and releases. It returns the caller and the call's part
-// number within the round, or a nil caller if op is not pending.
+// findOpenCall looks up op among client c's pending acquires and releases. It returns the caller that made the call and
+// a part number, such as trace.PartAcquire, that identifies the call. If op is not pending, the returned caller is nil.
 func (w *workload) findOpenCall(c int, op trace.OpID) (v *caller, part int) {
 	if op == 0 || op >= trace.OpOf(w.perClient, 0) {
 		return nil, 0
@@ -510,8 +516,8 @@ func (w *workload) beginHold(v *caller, token uint64) {
 	}
 }
 
-// releaseReturned handles the result of one of v's releases. When none are left pending, v ends its round or, if
-// willRepeat is set, releases the lock again.
+// releaseReturned handles the result of a release. Once all of its releases have returned, the caller moves on to its
+// next round, unless willRepeat tells it to release the same lock again.
 func (w *workload) releaseReturned(v *caller, outcome trace.Outcome) {
 	if v.open != 0 {
 		return
@@ -548,8 +554,8 @@ func (w *workload) mayRelease(c int, token uint64) bool {
 // maxDoublings limits how many times a caller's retry delay doubles after NotSent acquires.
 const maxDoublings = 5
 
-// backOff ends v's round after a failed acquire and delays the next round. The delay doubles with each NotSent outcome,
-// because such calls can fail immediately and would otherwise exhaust Params.Ops in a single outage.
+// backOff makes a caller wait before trying again after a failed acquire. The delay doubles with each NotSent outcome.
+// Such calls can fail immediately, so without backoff a single outage could use up all of the run's operations.
 func (w *workload) backOff(v *caller, outcome trace.Outcome) {
 	// opsLeft is always 0 in a model checker scope, so v.unsent stays 0 and does not enlarge the state space.
 	if outcome == trace.NotSent && w.opsLeft > 0 {
@@ -559,8 +565,8 @@ func (w *workload) backOff(v *caller, outcome trace.Outcome) {
 	w.endRound(v, Window{Min: retry.Min << v.unsent, Max: retry.Max << v.unsent})
 }
 
-// endRound ends v's round and schedules the next one after a delay. If no work is left or the client is closing, v
-// finishes instead.
+// endRound schedules a caller's next acquire after the given delay. If no work is left or the client is closing, it
+// stops the caller instead.
 func (w *workload) endRound(v *caller, delay Window) {
 	v.joins = 0
 	v.repeating = false
@@ -573,8 +579,8 @@ func (w *workload) endRound(v *caller, delay Window) {
 	w.schedule(v, delay)
 }
 
-// finish stops v after its last round. When a client's last caller finishes, it advances the recovery phase if the run
-// has one, and otherwise closes the client.
+// finish stops a caller that has no work left. Once all of a client's callers have stopped, the client moves on to its
+// next calls in the recovery phase. If the run has no recovery phase, the client is closed.
 func (w *workload) finish(v *caller) {
 	w.stop(v)
 	w.working[v.client]--
@@ -613,13 +619,15 @@ func (w *workload) crashed(c int) {
 	}
 }
 
-// closeClient stops any of client c's callers that are between calls and then calls Close, or terminates the process if
-// the client has no Close method. f is the fault that closed the client early, or fault.None if its callers were done.
+// closeClient stops any of client c's callers that are between calls and then calls Close. If the client has no Close
+// method, its process is terminated instead. For an early close, f is the fault that caused it; otherwise f is
+// fault.None.
 func (w *workload) closeClient(c int, f fault.Fault) {
 	w.clients.markClosing(c)
 	if !slices.ContainsFunc(w.clients.all, func(cl client) bool { return !cl.closing }) {
-		// Leases can outlive the clients by hours, so extend the quiescence deadline. Extending it before all clients
-		// are closing would mean simulating hours of wakeups whenever a client is stuck.
+		// All clients are closing, but their leases may take hours to expire, so give the run more time to finish. If
+		// this time were added any earlier, a stuck client that keeps waking up would have to be simulated for all
+		// those hours before being reported.
 		w.expectWorkUntil(w.queue.Now() + 2*clock.Time(w.p.Workload.LeaseMax)*clock.Millisecond)
 	}
 	for k := range w.perClient {
@@ -644,8 +652,8 @@ func (w *workload) closeClient(c int, f fault.Fault) {
 	}
 }
 
-// stopCaller stops v, which is between calls, because its client is closing. Under the CallAfterClose fault, v instead
-// makes one more call: a release if it holds a lock, or an acquire otherwise.
+// stopCaller stops a caller from making further calls because its client is closing. Under the CallAfterClose fault,
+// the caller makes one more call instead: a release if it holds a lock, or an acquire otherwise.
 func (w *workload) stopCaller(v *caller) {
 	if !w.maybeInject(fault.CallAfterClose, noTarget) {
 		w.stop(v)

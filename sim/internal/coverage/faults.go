@@ -94,8 +94,8 @@ func (l *faultListener) Observe(e *trace.Event) {
 	}
 }
 
-// hitStages hits the probe for each stage that currently holds one of the client's requests. If client is trace.None,
-// it considers all clients.
+// hitStages records which stages the client's requests are currently in, by hitting the corresponding probes. If client
+// is trace.None, the requests of all clients are included.
 func (l *faultListener) hitStages(probes []probe.Probe, client int16) {
 	stages := l.stages
 	if client != trace.None {

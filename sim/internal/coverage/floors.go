@@ -14,12 +14,12 @@ type floor struct {
 	seeds    uint64
 }
 
-// Floor returns how many seeds a sweep of s may take to hit a coverage probe. Missing the probe means the simulations
-// no longer exercise the behavior it marks. Floor returns 0 if the probe is covered by a different scenario.
+// Floor returns the number of seeds within which a sweep of s must hit the given coverage probe. If a sweep of that
+// length misses the probe, the simulator has stopped exercising some behavior.
 //
-// The limits were measured with the core and default settings, so Floor also returns 0 if s uses another client or
-// overrides sizes or faults. Other clients lack the core's probes and may never reach some request stages; the
-// scorecard shows what they did not exercise.
+// Floor returns 0, meaning no requirement, if a different scenario is responsible for the probe. It also returns 0 if s
+// selects another client or overrides sizes or faults, because the numbers were measured with the core and default
+// settings. Other clients cannot hit all of the probes, so their coverage is shown in the scorecard instead.
 func Floor(s spec.Spec, probe string) (seeds uint64) {
 	switch fault.Named(probe).Row().Needs {
 	case fault.Process, fault.WallClock, fault.Wire04: // the core supports none of these
@@ -34,13 +34,15 @@ func Floor(s spec.Spec, probe string) (seeds uint64) {
 	return f.seeds
 }
 
-// RejectionsFloor returns the minimum number of histories Porcupine must reject in a sweep of s, given the number of
-// faulty-server runs. Fewer rejections mean that Porcupine or the lock model is too permissive, or that the faults are
-// no longer visible to callers.
+// RejectionsFloor returns the minimum number of histories Porcupine must reject in a sweep that included faultyRuns
+// runs with a deliberately faulty server. Fewer rejections mean that Porcupine or the lock model is too permissive, or
+// that the server's faults are no longer visible to callers.
 //
-// Porcupine typically rejects about 30% of these histories. The floor is only 10% to allow for other clients, and it
-// ignores the first 40 runs to allow for chance. It is 0 if the scenario's fault rarely shows up in a history, or if s
-// overrides sizes or faults. With a single caller, for example, grants can never overlap.
+// Porcupine typically rejects about 30% of such histories. We require only 10%, because the rate depends on the client.
+// The first 40 runs are not counted, so that a small sweep does not fail by chance.
+//
+// The result is 0 if callers can rarely observe the scenario's fault. It is also 0 if s overrides sizes or faults,
+// since that can hide the server's misbehavior: with a single caller, for example, grants never overlap.
 func RejectionsFloor(s spec.Spec, faultyRuns uint64) uint64 {
 	const oneIn, ignoredRuns = 10, 40
 	measured := spec.Spec{Scenario: s.Scenario, Client: s.Client, Driver: s.Driver, Checks: s.Checks, Known: s.Known}
@@ -56,8 +58,8 @@ func RejectionsFloor(s spec.Spec, faultyRuns uint64) uint64 {
 // common is the floor for all probes not listed in rare. Each of these probes was hit in at least 80 of 30,000 runs.
 var common = floor{spec.Mix, 10_000}
 
-// rare holds the floors for probes the default mix seldom hits. Each floor allows enough seeds for at least 30 runs to
-// hit the probe on average, so a sweep will not miss it by chance.
+// rare holds the coverage requirements for probes that a default sweep seldom hits. Each seed count is large enough
+// that at least 30 runs are expected to hit the probe, so a sweep will not miss it by chance.
 var rare = map[string]floor{
 	"moved/self":             {"byzantine", 10_000},
 	"overlap.shared-token":   {"byzantine", 10_000},

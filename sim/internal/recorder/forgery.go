@@ -6,16 +6,17 @@ import (
 	"ticketing/model/trace"
 )
 
-// replyForged prevents the checker from blaming a client for trusting the forged reply e. Normally it taints the token,
-// which exempts the whole grant from checking.
+// replyForged records a forged reply, so that the checker does not blame the client for trusting it. Normally the grant
+// named in the reply is marked as tainted, which exempts it from checking.
 //
-// If a caller already received the grant, however, the grant is still checked, and only the later results of releasing
-// it become Indeterminate. Otherwise a forged duplicate would hide a bug in which the client frees a lock its own
-// caller holds. A delivered grant is tainted only in two cases that a correct client cannot prevent:
+// A grant that a caller has already received is treated differently. Tainting it would hide a real bug: a client that
+// reacts to a duplicate grant by freeing the lock its own caller holds. Such a grant is still checked, but later
+// results of releasing it are recorded as Indeterminate. It is tainted only if even a correct client could be fooled,
+// which happens in two cases:
 //
-//   - The forgery may match a pending acquire. The client then delivers the grant to a second caller, or releases it if
-//     that caller gave up. A client with bounded memory cannot distinguish this reply from a real one.
-//   - A client that is unaware of the holder mistakes the grant for an orphan and releases it.
+//   - The forged reply matches a pending acquire, so a client with bounded memory cannot tell it from a real reply. The
+//     client delivers the grant to a second caller, or releases it if that caller gave up.
+//   - The client does not know that anyone holds the lock, so it mistakes the grant for an orphan and releases it.
 func (r *Recorder) replyForged(e *trace.Event) {
 	switch id := grantIn(e); {
 	case e.Key == trace.None:
@@ -40,8 +41,8 @@ func (r *Recorder) deliveredByAnyClient(id grantID) bool {
 	return false
 }
 
-// mayMatchAcquire reports whether the reply e could match an unanswered acquire. It ignores connections, so an acquire
-// still matches after its connection is lost.
+// mayMatchAcquire reports whether a client could match the given reply to a pending acquire. An unanswered acquire is
+// considered pending even if its connection has been lost.
 func (r *Recorder) mayMatchAcquire(e *trace.Event) bool {
 	acquire, written := r.owners[e.Owner]
 	if !written {

@@ -49,8 +49,9 @@ func hasFaults(p *builder) bool {
 	return p.Server.BrokenNodes > 0
 }
 
-// rateDraws maps each fault to the name of the random draw that sets its rate, such as "scenario.hide-leader" for
-// server.hide-leader. Network faults keep their prefix, because both the network and the nemesis have a "reset" fault.
+// rateDraws maps each fault to the name of the random draw that sets its rate. For example, "server.hide-leader" maps
+// to "scenario.hide-leader". Network faults keep their "net." prefix, because "net.reset" would otherwise collide with
+// another fault named "reset".
 var rateDraws = func() (names [fault.Num]string) {
 	for f := range fault.All {
 		component, name, _ := strings.Cut(f.String(), ".")
@@ -87,8 +88,8 @@ func dropUnsupportedFaults(p *builder, a *adapter.Adapter) {
 	}
 }
 
-// CheckFaults returns an error if s enables a fault that the adapter's client does not support or that belongs to a
-// different scenario. A group must contain at least one supported fault.
+// CheckFaults returns an error if s enables a fault that the client does not support, or a fault that is reserved for a
+// different scenario. A fault group may be enabled as long as the client supports at least one of its faults.
 func CheckFaults(s spec.Spec, a *adapter.Adapter) error {
 	given, err := spec.ParseRates(s.Faults)
 	if err != nil || s.Faults == "" {
@@ -99,7 +100,8 @@ func CheckFaults(s spec.Spec, a *adapter.Adapter) error {
 
 	for g := range fault.Groups {
 		if given.ByGroup[g] != 0 && !slices.ContainsFunc(g.PrimaryFaults(), isSupported) {
-			return fmt.Errorf("the fault %v cannot apply to this client: it needs %s", g, g.PrimaryFaults()[0].Row().Needs)
+			return fmt.Errorf("the fault %v cannot apply to this client: it needs %s",
+				g, g.PrimaryFaults()[0].Row().Needs)
 		}
 	}
 	selected, isSingle := Find(s.Scenario)
@@ -176,9 +178,11 @@ func overrideFaults(p *builder) {
 	removeCauses(p, given.OthersOff, rates)
 }
 
-// spreadRate expands group g's rate r into per-fault entries in rates, keeping any existing entries. A zero rate
-// disables every fault in the group. Any other rate is assigned to one randomly chosen primary fault, and the group's
-// other primary faults are disabled.
+// spreadRate converts the rate for a fault group into rates for the individual faults and adds them to the map. It
+// never overwrites an existing entry.
+//
+// A zero rate disables every fault in the group. A nonzero rate is given to one fault, chosen at random from
+// g.PrimaryFaults. The other primary faults are disabled.
 func spreadRate(p *builder, g fault.Group, r spec.Rate, rates map[fault.Fault]spec.Rate) {
 	chosen := fault.None
 	if r != 0 {

@@ -10,8 +10,8 @@ import (
 	"ticketing/sim/internal/cluster"
 )
 
-// unusualFields draws field values likely to break a client's codec or digest. It runs after fit so that every client
-// sees these values, within the limits of its wire version and adapter.
+// unusualFields picks unusual secrets, challenge names and leases to expose bugs in a client's encoding and
+// authentication code. It must be called after the fit function, which would overwrite these values for some clients.
 func unusualFields(p *builder) {
 	if i := p.chooseRarely("scenario.secret-size", 1+len(secretSizes), choice.ProbOne/4); i > 0 {
 		unusualSecret(p, secretSizes[i-1])
@@ -20,12 +20,13 @@ func unusualFields(p *builder) {
 		return
 	}
 
-	// Clients must ignore the challenge name, even if it looks like the start of a frame. These names are no longer
-	// than the usual one, so the longest nonce still fits.
+	// Clients must ignore the name in the server's challenge, even if it looks like the start of another frame. None of
+	// these names is longer than the default, so the challenge still has space for the longest nonce.
 	p.Server.ChallengeName = oneOf(p, "scenario.challenge-name", "", "", "", "", "x", "Error", "SHA-2", "é")
 
-	// Slow clients otherwise see only short durations, which use just one byte of their wire field. Cover both bytes
-	// with a long lease, which unlike a long wait does not keep the client busy.
+	// Clients that are slow to simulate normally get short waits and leases, so the high byte of these two-byte fields
+	// is always zero. Occasionally use a long lease to test that byte. A long wait would work too, but would keep the
+	// client busy for much longer.
 	if p.isSlow() && p.rarely("scenario.long-lease", 16) {
 		p.Workload.LeaseMax = oneOf[uint32](p, "scenario.long-lease-of", lineFeedMillis, wire03.MaxSeconds*1000)
 	}

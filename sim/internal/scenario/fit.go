@@ -50,15 +50,18 @@ func fit(p *builder) {
 		p.Entropy = uint64(p.choose("scenario.entropy", 1<<16))
 		mayRecover := hasFaults(p) && !p.FirstCall && !p.isOutage() &&
 			p.Rates[fault.WrongSecret] == 0 && p.Rates[p.breaks] == 0
-		// Force a recovery phase when nothing else would expose a stuck client. No other check catches a client that
-		// keeps dialing a slow leader without ever connecting. With broken nodes, the contract allows so many attempts
-		// that a short run often runs out of calls first.
+		// A recovery phase ends the run by checking that every client still works. Always include one in two cases
+		// where a stuck client could otherwise go unnoticed:
+		//
+		//   - The leader is slow to accept clients. No other check catches a client that redials it forever.
+		//   - The leader is broken. The contract lets a client retry a broken node many times, and a short run often
+		//     ends before that limit is reached.
 		mayGetStuck := p.Rates[fault.SlowAdmission] > 0 || p.Rates[fault.BreakLeader] > 0 && !a.Tuned
 		// Runs without a recovery phase close each client as soon as its callers finish, possibly during a fault burst.
 		p.Recovery = mayRecover && (p.chooseRarely("scenario.recovery", 2, 3*choice.ProbOne/4) == 1 || mayGetStuck)
 
-		// Sometimes delay Close, because a stalled client is caught only if it outlives the contract's generous time
-		// limits.
+		// Sometimes delay Close. The checker waits a long time before it reports a client as stalled, so closing the
+		// client promptly could hide a stall.
 		if !p.isOutage() && p.rarely("scenario.late-close", 4) {
 			p.Workload.CloseIn = window(2*p.Overrun(), 2*p.Overrun())
 			p.QuiescentIn += p.Workload.CloseIn.Max
@@ -92,15 +95,15 @@ const (
 	crowdSquare = 4096 // target average of the squared size, because checking time is quadratic
 	crowdMax    = 1024 // maximum, because filling a larger capacity would take too long
 
-	// othersCrowdMax is the maximum for third-party clients. They may need a thread and a connection per call, and the
-	// simulator supports only a few hundred of each. On wire 0.4, each call also needs a unique lease that fits in a
-	// byte.
+	// othersCrowdMax limits the number of concurrent calls for third-party clients. Such a client may need a thread and
+	// a connection per call, and the simulator supports only a few hundred of each. In addition, on wire 0.4 the
+	// simulator tells calls apart by their lease, which is only one byte.
 	othersCrowdMax = 128
 )
 
-// fitRecovery prepares the recovery phase by adding a key per client and choosing the number of concurrent calls. Some
-// runs fill the client's whole capacity, because a slot leaked during the faults shows up only when every slot is
-// needed.
+// fitRecovery configures the recovery phase, which checks that the clients still work after the faults stop. It adds
+// one key per client and chooses the number of concurrent calls. Some runs make as many calls as the client can handle,
+// because a leaked request slot is noticed only when every slot is needed.
 func fitRecovery(p *builder) {
 	for c := range p.Clients {
 		p.Keys = append(p.Keys, "spare"+strconv.Itoa(c))
@@ -116,16 +119,16 @@ func fitRecovery(p *builder) {
 	p.Crowd = min(p.Crowd, cmp.Or(p.given.Callers, p.Crowd))
 
 	if !p.adapter.Tuned {
-		// We cannot tune a third-party client's timeouts, so cap the network delay to fit them. Dialing and completing
-		// the handshake takes up to five messages.
+		// We cannot change a third-party client's timeouts, so make the network fast enough that they do not expire.
+		// The delay must be well below the shortest timeout, because connecting takes up to five messages.
 		p.Net.DelayMax = min(p.Net.DelayMax, max(ms, p.Traits.ShortestTimeout/32))
 		p.Net.DelayMin = min(p.Net.DelayMin, p.Net.DelayMax)
 		p.Net.Conns += p.Clients * p.Crowd // The client may dial once per call.
 	}
 }
 
-// outlastTimeouts extends the callers' waits to at least twice as long as the client may stay on a frozen node, up to
-// the longest wait the wire format can express.
+// outlastTimeouts makes callers wait long enough to show whether the client detects a frozen node. It raises the wait
+// to twice the time allowed for detection, but not beyond the maximum the wire format can express.
 func outlastTimeouts(p *builder) {
 	w := &p.Workload
 	wait := max(time.Duration(w.WaitsMax)*ms, 2*p.Traits.FrozenLimit())
@@ -187,8 +190,8 @@ func limitWork(p *builder) {
 	limitIdleTime(p)
 }
 
-// limitIdleTime shortens the run's waits and fault bursts. Simulated time is expensive for clients that redial or poll
-// on their own timers.
+// limitIdleTime shortens the run's waits and fault bursts. Some clients keep redialing or polling while they wait,
+// which makes long waits slow to simulate.
 func limitIdleTime(p *builder) {
 	// A minimum latency ensures that time advances even if the client redials in a tight loop.
 	p.Net.DelayMin = max(p.Net.DelayMin, ms)
@@ -202,8 +205,8 @@ func limitIdleTime(p *builder) {
 		*millis = min(*millis, uint32(limit/ms))
 	}
 	w.Hold.Max = min(w.Hold.Max, limit/4)
-	// Some of our client's default timeouts exceed the limit, so keep bursts long enough to trigger them. This is cheap
-	// because its backoff quickly grows to seconds.
+	// Do not shorten the fault bursts when our client uses its default options, or its longest timeouts would never
+	// fire. Long bursts are cheap to simulate in this case, because the client soon backs off for seconds at a time.
 	if !p.defaultOptions {
 		limitBurst(p, limit)
 	}

@@ -9,8 +9,10 @@ import (
 	"ticketing/model/trace"
 )
 
-// A Goal is a sequence of 1 to MilestonesMax milestones that at least one run of a scope must reach in order. Other
-// events may occur in between. Goals guard against vacuous passes, since a client that does nothing breaks few rules.
+// A Goal is a sequence of events that the model checker must observe in at least one run. Without a goal, a client that
+// does nothing could pass, since it breaks hardly any rules.
+//
+// A Goal has 1 to MilestonesMax milestones. They must occur in order, but other events may come in between.
 type Goal []Milestone
 
 // MilestonesMax is the maximum length of a Goal.

@@ -45,9 +45,12 @@ func names(p *builder) {
 	}
 }
 
-// spellings lists groups of keys that differ in only one respect, such as case. Each key is non-canonical in the other
-// respects too, so almost any run exposes a client that normalizes keys before sending them. The # is a placeholder for
-// the rest of the name. The keys avoid white space and control characters, which the driver protocol cannot carry.
+// spellings lists groups of similar keys, used to catch clients that normalize a key before sending it. The keys in a
+// group differ in only one way, such as letter case. Every group also contains capitals, redundant slashes, dots and
+// accents, so any group is likely to expose any kind of normalization.
+//
+// The # is a placeholder for the rest of the name. The keys contain no white space or control characters, because the
+// driver protocol cannot carry them.
 var spellings = [...][]string{
 	// Case. The long s is equal to s under case folding, although both are lower case.
 	{"/Jobs//./Café#/", "/jobs//./café#/", "/JOBS//./CAFÉ#/", "/Job\u017f//./Café#/"},

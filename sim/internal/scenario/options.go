@@ -22,8 +22,8 @@ func useDefaultOptions(p *builder) {
 	// These three fields are not user options. They form the random identity that client.New gives every client.
 	p.Core = demux.Options{OwnerBase: p.Core.OwnerBase, First: p.Core.First, Jitter: 0x5eed}
 
-	// The dial timeout needs about a minute of silence to grow to its default maximum. All other default limits are
-	// reached within that time.
+	// Allow fault bursts long enough to reach every default time limit. The slowest is the dial timeout, which grows to
+	// its maximum only after about a minute of unanswered dials.
 	burst := max(p.Nemesis.Burst.Max, logUniform(p, "scenario.long-burst", 4*time.Second, 128*time.Second))
 	p.Nemesis.Burst = window(max(p.Nemesis.Burst.Min, burst/4), burst)
 	vary(p, "scenario.long-stall", &p.Net.StallMax, 8*time.Second, 64*time.Second)
@@ -34,9 +34,9 @@ func useDefaultOptions(p *builder) {
 	}
 }
 
-// stragglers delays a few replies for a long time while others keep arriving, which is the only way to reach
-// ReplyStallMax. To keep replies flowing, callers spread their work over about a minute, at roughly two acquires per
-// second per client.
+// stragglers tests the ReplyStallMax timeout, which fires only if one reply is long overdue while others keep arriving.
+// It makes the server hold back a few replies. To keep the other replies flowing, each client makes roughly two
+// acquires per second for about a minute.
 func stragglers(p *builder) {
 	isolateFaults(p)
 	p.Rates[fault.HoldReply] = oneIn(64)
@@ -57,9 +57,9 @@ func completeOptions(p *builder) {
 		o.DialTimeout = max(o.DialTimeout, 8*p.Net.DelayMax+2*p.Server.Work.Max)
 	}
 
-	// Lower the caps on the dial and reply-stall timeouts, because most fault bursts are too short to reach the
-	// defaults. Slow admission by the leader persists beyond the bursts and needs a dial timeout that can double
-	// several times.
+	// The dial and reply timeouts can each grow to a maximum. Use low maximums, because most fault bursts would end
+	// before the default ones were reached. If the leader is permanently slow to accept clients, however, the dial
+	// timeout must be able to double several times for the client to connect.
 	growth := time.Duration(3)
 	if p.Rates[fault.SlowAdmission] > 0 {
 		growth = 16
@@ -73,9 +73,12 @@ func completeOptions(p *builder) {
 	}
 }
 
-// slowAdmission draws how long the leader takes to admit a client, up to the client's declared SlowLeader bound. If the
-// delay exceeds the initial dial timeout, the client can connect only by growing that timeout, no matter how other
-// nodes respond between its attempts. To test this, slowAdmission often breaks the other nodes.
+// slowAdmission chooses how long the leader delays each handshake, up to the longest delay the client claims to
+// tolerate (its SlowLeader trait).
+//
+// If the delay exceeds the initial dial timeout, the client must keep raising that timeout until it connects. The
+// timeout must keep growing even if the client tries other nodes in between, no matter how they respond. To test this,
+// many runs also break some of the other nodes.
 func slowAdmission(p *builder) {
 	longest := p.adapter.Traits(&p.Core).WithDefaults().SlowLeader
 	p.Server.Admission = longest / logUniform[time.Duration](p, "scenario.admission", 1, 8)

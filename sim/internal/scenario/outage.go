@@ -12,8 +12,9 @@ const (
 	// outageBegins is when faults start. The delay gives clients time to find the leader.
 	outageBegins = 5 * time.Second
 	outageLasts  = 10 * time.Second
-	// OutageCallsEnd is when callers stop starting acquires. It is late enough for locks stranded by the outage to
-	// expire, so their cost to other callers is measured.
+	// OutageCallsEnd is the time after which callers start no new acquires. It is well after the outage ends, because
+	// an outage can leave locks held until their leases expire. The results should include the time that other callers
+	// spend waiting for those locks.
 	OutageCallsEnd = 30 * time.Second
 )
 
@@ -44,8 +45,8 @@ func outage(name, about string, n uint16, faults ...fault.Fault) Scenario {
 	}}
 }
 
-// ordinaryUse configures a small, busy deployment with default client options. It makes no random draws. The values are
-// chosen so that fit never adjusts them, which gives every kind of client the same workload.
+// ordinaryUse configures a small, busy deployment with default client options. Nothing is randomized. The values are
+// within the limits of every kind of client, so all clients are measured on the same workload.
 func ordinaryUse(p *builder) {
 	p.Nodes, p.Clients, p.Callers, p.keys = 3, 2, 8, 8
 	p.Ops, p.long = 4096, true // more than the callers can complete in time

@@ -8,12 +8,13 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// Scopes lists the configurations that are small enough for model checking. Package explore builds them with every
-// scenario draw at its minimum. The workload is finite, and faults are limited by budgets rather than a deadline.
+// Scopes lists the configurations that are small enough for model checking (see package explore). Any parameter that
+// would normally be random takes its minimum value. The workload is finite, and faults are limited by count rather than
+// by time.
 //
-// Every event happens as early as the chosen ordering allows, and the minimum latency is zero, so messages can arrive
-// in any order without time advancing. Time advances only by jumping to the next instant at which an event becomes
-// possible.
+// The model checker chooses the order of events, and each event then happens as early as possible. The minimum latency
+// is zero, so messages can arrive in any order while the clock stands still. When the clock does advance, it jumps to
+// the next instant at which an event becomes possible.
 var Scopes = [...]Scenario{
 	{Name: "queue", draw: queue,
 		Goal:  Goal{queued, busy, released, granted},
@@ -103,8 +104,8 @@ func bounded(p *builder, callers int) {
 	p.Core.MaxHeld = 4
 	p.Core.MaxClosing = 1
 	p.Core.ConnectTimeout = time.Second
-	// Use a single backoff, because each distinct delay multiplies the state space. 400 ms allows three dials per
-	// request.
+	// Use the same backoff for every kind of failure, because each distinct delay multiplies the number of states. With
+	// 400 ms, the client can dial three times before a request times out.
 	p.Core.Backoff = equalBackoffs(400*ms, 400*ms)
 
 	p.Workload.Think = window(0, 10*ms)
@@ -123,8 +124,8 @@ func bounded(p *builder, callers int) {
 	p.Server.QueueMax = 16 // kept small because the checker allows one TimerLag per waiter
 }
 
-// quickRedial shortens the backoff after a redirect or cancellation. The client then reconnects while the callers and
-// the nemesis are still active, so they can disturb the second connection too.
+// quickRedial shortens the backoff after a redirect or cancellation. The client then reconnects early enough that
+// cancellations and injected faults can hit the second connection too.
 func quickRedial(p *builder) {
 	p.Core.Backoff.Moved = backoff(10, 1000)
 	p.Core.Backoff.Own = backoff(10, 1000)

@@ -40,8 +40,8 @@ func defaults(p *builder) {
 	p.Nemesis = cluster.NemesisParams{Restart: window(10*ms, 2*time.Second), Pause: window(10*ms, time.Second)}
 }
 
-// Most runs are short, so that a sweep covers many fault combinations. A few long runs take most of the sweep's time,
-// because some bugs appear only after a hundred reconnects or with many requests in flight.
+// Most runs are short, so that a sweep covers many fault combinations. A few are long, because some bugs appear only
+// after a hundred reconnects or with many requests in flight. The long runs account for most of a sweep's time.
 const (
 	shortOpsMax = 64
 	longOneIn   = 22
@@ -120,14 +120,15 @@ func swarm(p *builder) {
 	faultSizes(p)
 	deadlineLength(p)
 
-	// Forged replies close connections and taint histories, so most runs use an honest server. Follow-up faults can
-	// stay enabled, because they never occur without their prerequisite.
+	// Most runs use an honest server, because forged replies make clients disconnect and leave parts of the history
+	// uncheckable. There is no need to disable a fault that only ever follows another one (see fault.Row.After).
 	forges := p.rarely("scenario.byzantine", 6)
 	drawRates(p, func(f fault.Fault) bool { return forges || !f.In(fault.Byzantine) || f.Row().After != fault.None })
 }
 
-// swarmOrBadFrames draws the "swarm" scenario. For slow clients, short runs with a Byzantine server are dedicated to
-// invalid frames instead. Other scenarios built on swarm still combine a Byzantine server with the remaining faults.
+// swarmOrBadFrames generates the "swarm" scenario, with one special case. Clients that are slow to simulate get few
+// seeds, so they would see few invalid frames. For these clients, any short run that enables the Tamper fault is turned
+// into a badFrames run. Other scenarios still test Tamper in combination with other faults.
 func swarmOrBadFrames(p *builder) {
 	swarm(p)
 	if !p.isSlow() || p.long || p.Rates[fault.Tamper] == 0 {
@@ -146,8 +147,9 @@ var badFrameFaults = []fault.Fault{
 	fault.ByzantineLongKey,
 }
 
-// badFrames fills a run with invalid frames, so that a slow client sees every kind within a few hundred seeds (mutants
-// plain-*-frame-*). There are dozens of kinds, and most other Byzantine runs deliver none of them.
+// badFrames makes the server send many invalid frames. There are dozens of kinds of invalid frame, and ordinary runs
+// rarely deliver any. Dedicated runs let a sweep of only a few hundred seeds cover every kind, as needed to catch the
+// "plain-*-frame-*" mutants.
 func badFrames(p *builder) {
 	p.Rates = defaultRates // Other faults would make most calls fail before a reply arrives.
 	p.Rates[fault.Tamper] = oneIn(2)
@@ -216,8 +218,9 @@ func faultSizes(p *builder) {
 // shrinkBuffer limits the network buffer to a few frames.
 func shrinkBuffer(p *builder) { p.Net.Buffer = 70 + 2*len(p.keyName(0)) }
 
-// deadlineLength draws the timeout for calls that have a deadline. With a correct server, the release lane fills only
-// when callers give up at their deadlines.
+// deadlineLength chooses the timeout for calls that have a deadline. Deadlines are important for coverage: when a
+// caller gives up before its grant arrives, the client must queue the grant for release. With a correct server, nothing
+// else fills that queue.
 func deadlineLength(p *builder) {
 	w := &p.Workload
 	wait := time.Duration(w.WaitsMax) * ms

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// A field is a part of the state, identified by its path from the root. A type used in two places is tracked separately
-// in each.
+// A field is a part of the state, identified by its path from the root. If a struct type appears at two paths, its
+// fields are tracked separately for each path.
 type field struct {
 	path  string
 	parts []*field // nil for a leaf
@@ -90,8 +90,8 @@ func (f *field) leaves(dst []*field) []*field {
 	return dst
 }
 
-// Problems returns a sorted list of messages: one for each field the samples did not show to be properly copied and
-// encoded, and one for each malformed or stale mark.
+// Problems returns the audit's findings as a sorted list of messages. A field is reported unless the samples showed
+// that it is properly copied and encoded. Malformed or stale struct tags are reported too.
 func (a *Audit) Problems() []string {
 	var lines []string
 	needed := map[*mark]bool{}

@@ -2,8 +2,8 @@
 // states using reflection, changes one value at a time, and checks that the copy and the encoding change too. See
 // package state for the struct tags, called marks, that exempt a field.
 //
-// A field only needs to affect the encoding in one sample, because encodings omit values that no longer matter. As a
-// result, the audit cannot detect a field that is encoded in some of the necessary cases but not all.
+// An encoding may omit a value while that value is irrelevant, so a field passes if it affects the encoding in at least
+// one sample. This means the audit misses bugs in which a field is wrongly omitted only some of the time.
 package statetest
 
 import (
@@ -95,11 +95,11 @@ func (a *Audit) descend(f *field, parent reflect.Value, i int) {
 	a.route = a.route[:len(a.route)-1]
 }
 
-// visitElements visits the elements of an array or slice, treating them all as one field. The elements of a two-element
-// array are tracked separately, because code tends to handle them individually.
+// visitElements visits the elements of an array or slice. It normally tracks them together as one field. Two-element
+// arrays are the exception, because code tends to handle their elements individually rather than in a loop.
 //
-// An empty slice is temporarily replaced with a one-element slice, because some slices are always empty between steps.
-// Scratch slices are also replaced, because they may alias another field.
+// Some slices are empty in every sample, so an empty slice is temporarily given one element to mutate. A slice tagged
+// "scratch" is temporarily replaced in the same way, because its memory may belong to another field.
 func (a *Audit) visitElements(f *field, v reflect.Value) {
 	if v.Kind() == reflect.Array && v.Len() == 2 {
 		a.descend(f.element(0, "[0]"), v, 0)
@@ -145,8 +145,8 @@ func (a *Audit) changesEncoding(v, other reflect.Value) bool {
 	return !bytes.Equal(before, a.encode(make([]byte, 0, len(before))))
 }
 
-// changesCopy sets v to other and back, copying the state each time. It reports whether the clone picked up both
-// changes and whether the clone shares v's memory.
+// changesCopy tests whether CopyFrom copies v. It changes v and then restores it, copying the state each time. It
+// reports whether the clone picked up both changes, and whether the clone shares v's memory.
 func (a *Audit) changesCopy(v, other reflect.Value) (copied, shared bool) {
 	defer ignorePanic()
 	old := snapshot(v)

@@ -9,8 +9,8 @@ import (
 
 var bufferType = reflect.TypeFor[bytes.Buffer]()
 
-// child returns v's i'th field or element, the value v points to, or a buffer's contents, depending on v's type. The
-// result is settable even for an unexported field.
+// child returns a value contained in v: field i of a struct, element i of an array or slice, the target of a pointer,
+// or the contents of a buffer. A struct field is settable even if it is unexported.
 func child(v reflect.Value, i int) reflect.Value {
 	switch {
 	case v.Type() == bufferType:
@@ -71,7 +71,7 @@ func alternatives(v reflect.Value) []reflect.Value {
 	return append(all, other)
 }
 
-// flip returns a mask of the bits to invert in an integer of type t. The high bit pushes times into the future and
-// indexes out of range. An in-range index could create a cycle in a linked list, which would make the encoder loop
-// forever.
+// flip returns the bits to invert when mutating an integer of type t. The mask includes a high bit to make the change
+// large: a time moves into the future, and an index goes out of range. A small change to an index could create a cycle
+// in a linked list, and the encoder would then loop forever.
 func flip(t reflect.Type) int64 { return 1<<(t.Bits()-2) | 1 }

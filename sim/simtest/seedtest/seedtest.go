@@ -6,11 +6,11 @@ package seedtest
 
 import "testing"
 
-// Find returns the first seed in [0, limit) for which fits returns true. If there is none, it fails the test. The what
-// argument completes the failure message and should be a verb phrase such as "loses a grant".
+// Find returns the first seed in [0, limit) for which fits(seed) is true. If there is none, it fails the test. The
+// "what" argument completes the failure message and should be a verb phrase such as "loses a grant".
 //
-// The fits function should only detect the situation. If it also checked the behavior under test, the search would skip
-// the very seeds that reveal a bug.
+// The callback should check only that a seed produces the situation the test needs. If it also checked the behavior
+// under test, the search would skip the very seeds that reveal a bug.
 //
 // Set limit to at least 20 times the expected number of attempts, which keeps the odds of a spurious failure to about
 // two in a billion. A high limit costs nothing when the search succeeds.

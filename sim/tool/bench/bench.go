@@ -1,13 +1,13 @@
 // Package bench measures how outages affect a client's callers.
 //
-// Package sim checks that a client stays within its declared limits, but not whether those limits are well chosen.
-// [Run] fills the gap by simulating a typical workload under several outages and measuring what callers experience. It
-// uses simulated time and fixed seeds, so the metrics are the same on every machine.
+// Package sim checks that a client stays within its declared limits, but not whether those limits are well chosen. To
+// help evaluate the limits, [Run] simulates a typical workload under several outages and measures what callers
+// experience. Simulated time and fixed seeds make the metrics the same on every machine.
 //
-// In every run, two clients with default options and eight callers each contend for eight keys on three nodes. Messages
-// take 1 to 10 ms. Each caller idles for up to 500 ms, waits up to 1 or 5 s for a lock, and holds it for up to 200 ms.
-// Leases last 10 s, plus a few seconds when needed to distinguish acquires for the same key. The outage starts at 5 s
-// and lasts 10 s, unless it is permanent. Callers stop at 30 s.
+// Every run has three nodes, eight keys and two clients. Each client uses its default options and serves eight callers.
+// Messages take 1 to 10 ms. Each caller idles for up to 500 ms, requests a lock with a maximum wait of either 1 s or 5
+// s, and holds the lock for up to 200 ms. Leases last 10 s, plus a few seconds when needed to distinguish acquires for
+// the same key. The outage starts at 5 s and lasts 10 s, unless it is permanent. Callers stop at 30 s.
 package bench
 
 import (
@@ -51,9 +51,9 @@ type Row struct {
 	// Outage is the scenario name. To reproduce one of the runs, use this scenario with a seed less than Runs.
 	Outage string `json:"outage"`
 	Metrics
-	// Broken lists the sorted IDs of the rules and guarantees the client violated. It includes "quiescence" if the
-	// client was still busy long after the callers stopped. Violations may make the metrics look better than they
-	// should.
+	// Broken lists the IDs of the rules and guarantees that the client violated, in sorted order. It includes
+	// "quiescence" if the client was still busy long after the callers stopped. Treat the metrics with caution if
+	// Broken is not empty, because a client can score better by breaking the rules.
 	Broken []string `json:"broken,omitempty"`
 }
 
@@ -198,8 +198,8 @@ func (j job) Run(r, _ *worker.Runner) any {
 	return measurement{Result: res, Metrics: m.finish()}
 }
 
-// tolerated lists the violations that do not prevent a run from being measured: broken rules and hung calls. Busy loops
-// and floods have separate IDs and still abort the run.
+// tolerated lists the violations that do not prevent a run from being measured: broken contract rules and calls that
+// never return. Other failures, such as a busy loop or a flood of client output, still abort the run.
 var tolerated = func() spec.Known {
 	ids := []string{property.Quiescence}
 	for _, r := range rule.Contract {

@@ -29,8 +29,8 @@ func paramsOf(s sim.Spec, a *adapter.Adapter) (cluster.Params, error) {
 		return cluster.Params{}, fmt.Errorf("explore: %w", err)
 	}
 
-	// Like any scenario, a scope draws its parameters from a source. An empty Replay returns 0 for every draw, which
-	// makes the parameters deterministic.
+	// Scenarios generate their parameters from a source of random draws, but a search needs fixed parameters. Use an
+	// empty Replay as the source, since it returns 0 for every draw.
 	scope, _ := scenario.Find(s.Scenario)
 	return scope.Draw(&choice.Replay{}, a, s), nil
 }
@@ -43,15 +43,15 @@ type Size struct {
 	Calls   int `json:"calls"`  // concurrent calls (callers) per client
 	Rounds  int `json:"rounds"` // sequential acquire attempts per caller
 
-	// Faults lists the faults that have a budget. All other faults are either disabled in the scope or, like
-	// cancellation, unlimited.
+	// Faults lists the faults that may occur a limited number of times on each path. A fault that is not listed is
+	// either disabled or unlimited. Cancellation, for example, is unlimited.
 	Faults []Budget `json:"faults"`
 }
 
 // A Budget limits how often a fault occurs on one path.
 type Budget struct {
-	// Fault is a fault name or "nemesis". The nemesis is the simulator component that disrupts the cluster from
-	// outside, for example by changing the leader. All of its faults share one budget.
+	// Fault is the name of a fault, or "nemesis" for the budget shared by all nemesis faults. The nemesis is the
+	// simulator component that disrupts the cluster from outside, for example by changing the leader.
 	Fault string `json:"fault"`
 	Max   int    `json:"max"`
 }

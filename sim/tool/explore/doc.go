@@ -8,13 +8,13 @@
 //
 // # What a complete search proves
 //
-// A complete search proves that no path within the scope's bounds fails a selected check. Those bounds include time:
-// the clock jumps only to instants at which something becomes possible, such as a timeout or the earliest end of a
-// delay. The search can therefore miss a bug that appears only when a lock is held for, say, 50 to 350 ms. Sweeps
-// sample the instants in between.
+// A complete search proves that no path within the scope's bounds fails a selected check. It does not cover every
+// possible timing, however. The clock jumps straight to instants at which something can happen, such as a timeout
+// expiring. The search can therefore miss a bug that appears only when a lock is held for, say, 50 to 350 ms.
+// Randomized simulations (sweeps) sample the instants in between.
 //
-// Runs in a scope are also too short to verify the invariants in [CannotFail] and some clauses of other rules, such as
-// the policy limits that apply only to a 30 s dial or after dozens of dials.
+// Runs in a scope are also too short to verify the invariants in [CannotFail], or certain clauses of other rules. For
+// example, some policy limits take effect only when a dial lasts 30 s or after dozens of dials.
 //
 // A core that does nothing would satisfy most rules vacuously. To rule this out, a search is complete only if some path
 // reaches the scope's [Goal] and the selected checks are actually exercised.
@@ -53,8 +53,8 @@
 // siblings first. If the state is still open afterward, the worker enters it too and helps search the unfinished
 // successors. Workers never wait for work or hand states to each other.
 //
-// A state on a cycle never finishes, because it is reachable from itself. Some worker therefore follows the cycle until
-// it returns to a state on its own path.
+// Workers cannot overlook a cycle. A state on a cycle is reachable from itself, so it never finishes and is never
+// skipped. Some worker therefore follows the cycle all the way around and returns to a state on its own path.
 //
 // With one worker, the search is deterministic. Additional workers produce the same report unless a limit is reached.
 // After a violation, the search is repeated with one worker to make the counterexample deterministic too. The second
@@ -63,12 +63,12 @@
 //
 // # Livelock
 //
-// Every run in a scope must terminate. A path that revisits a state, ignoring the history, is reported as a livelock.
-// So is a path that reaches [MaxDepth] steps, because an infinite loop that increments a counter never revisits a
-// state.
+// Every run in a scope must terminate, so a path that returns to an earlier state is reported as a livelock. (This
+// comparison ignores the history.) An infinite loop that increments a counter never repeats a state, so a path that
+// reaches [MaxDepth] steps is also reported as a livelock.
 //
 // # Symmetry reduction
 //
-// Clients that have not started yet are interchangeable, as are a client's callers. The search skips states in which
-// they started out of index order.
+// Clients that have not started yet are interchangeable, as are a client's callers. The search therefore considers only
+// paths on which they start in index order. Any other path is equivalent to one of these after renumbering.
 package explore

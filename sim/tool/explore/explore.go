@@ -22,13 +22,15 @@ import (
 // MaxDepth is the number of steps at which a path counts as a livelock.
 const MaxDepth = cluster.ScopeStepsMax
 
-// CannotFail lists the invariants that only sweeps can verify, because runs in a scope are too short:
+// CannotFail lists the invariants that the model checker cannot verify because its runs are too short. Only sweeps can
+// verify them:
 //
-//   - Progress, Recovers and Proven apply only after faults stop or the client has been idle for a long time.
-//   - Paced applies only after dozens of consecutive dials.
-//   - Stall applies only after twice the client's longest timeout, well after a scope's callers close the client.
+//   - rule.Progress, rule.Recovers and rule.Proven apply only after faults stop or after a long idle period.
+//   - rule.Paced applies only after dozens of consecutive dials.
+//   - rule.Stall applies only after twice the client's longest timeout. By then, the callers have closed the client.
 //
-// A search never reports these invariants as reached, but still fails if one is violated.
+// These invariants never appear in Report.Rules. If one is violated nonetheless, the search still reports the
+// violation.
 const CannotFail rule.Set = 1<<rule.Stall | 1<<rule.Paced | 1<<rule.Recovers | 1<<rule.Progress | 1<<rule.Proven
 
 // Options configures a search.
@@ -38,22 +40,25 @@ type Options struct {
 	// StatesMax stops the search once it finds more than this many states. Each state takes about 20 bytes of memory.
 	// The default is 50 million.
 	StatesMax int
-	// DepthMax limits the number of steps in a path. The default and maximum is MaxDepth. A lower limit forces a single
-	// worker, because the search order determines which paths reach the limit.
+	// DepthMax limits the number of steps in a path. MaxDepth is both the default and the maximum. With a lower limit,
+	// the result depends on the order in which paths are searched, so the search uses a single worker to stay
+	// deterministic.
 	DepthMax int
 	// Stop, if not nil, is called every thousand steps or so with the number of states found so far. It interrupts the
 	// search by returning true. It runs on the goroutine that called Run.
 	Stop func(states int) bool
-	// Watch, if not nil, is called with true before client code runs and with false afterward, so that a supervisor can
-	// attribute hangs and crashes. It is called only for the worker running on the goroutine that called Run. path
-	// returns the draws leading to that worker's current step and is valid only until Watch returns.
+	// Watch, if not nil, lets a supervisor tell whether a hang or crash occurred in client code. It is called with
+	// inClient set to true before client code runs, and with false afterward. Only one worker calls Watch: the one on
+	// the goroutine that called Run.
+	//
+	// The path function returns the draws that lead to the current step. It must not be called after Watch returns.
 	Watch func(inClient bool, path func() []choice.Draw)
 
 	noSymmetry bool // disables symmetry reduction, so that tests can validate it
 }
 
-// depthBounded reports whether DepthMax is below the default, in which case paths that reach it are truncated rather
-// than reported as livelocks.
+// depthBounded reports whether DepthMax is lower than the default. If so, a path that reaches DepthMax is cut off
+// instead of being reported as a livelock.
 func (o *Options) depthBounded() bool { return o.DepthMax < MaxDepth }
 
 // A Limit is the reason why a search was cut short.
@@ -90,8 +95,8 @@ type Report struct {
 
 	// GoalReached reports whether some path reached the scope's [Goal].
 	GoalReached bool `json:"goal_reached"`
-	// Unevaluated lists the selected checks that were never exercised, named as in the text form of [spec.Checks]. A
-	// group such as "contract" counts as evaluated if any of its invariants was reached.
+	// Unevaluated lists the checks that were selected but never exercised. It uses the same names as the text form of
+	// [spec.Checks]. A group such as "contract" is listed only if none of its invariants was exercised.
 	Unevaluated []string `json:"unevaluated,omitempty"`
 }
 
@@ -105,8 +110,9 @@ func (r Report) Complete() bool { return r.Exhausted() && r.GoalReached && len(r
 // CollisionProbability estimates the probability that a fingerprint collision caused the search to miss a state. It
 // uses TLC's "calculated (optimistic)" estimate: distinct × (generated - distinct) / 2⁶⁴.
 func (r Report) CollisionProbability() float64 {
-	// Every transition generates a state and looks up its fingerprint, except for terminal and pruned steps. Initial
-	// states are generated without a step, so clamp the count to at least the number of distinct states.
+	// Count the generated states, including duplicates. Each step generates one, unless the step ends a path or is
+	// pruned by symmetry reduction. This count misses the initial states, so make sure that it is not less than the
+	// number of distinct states.
 	generated := max(r.Steps-r.Terminal-r.Symmetric, r.States)
 	return float64(r.States) * float64(generated-r.States) / (1 << 64)
 }
@@ -119,11 +125,13 @@ type Violation struct {
 	Shortest bool          `json:"shortest"` // no violation has a shorter counterexample
 }
 
-// Replay runs the counterexample as an ordinary simulation of scope s and returns its replay file and result. r must
-// run the core that was checked. Replay returns an error if the verdict differs from v's.
+// Replay runs the counterexample as an ordinary simulation of scope s and returns the replay file and the result. The
+// runner must use the core that was model-checked. Replay returns an error if the simulation's verdict differs from
+// v.Verdict.
 //
-// Ordinary simulations never copy the core, so they cannot reproduce copying bugs. Before giving up, Replay therefore
-// retries with [sim.Config.Repeat], which exercises copying too.
+// The model checker copies the core at every step, but an ordinary simulation never does, so it cannot reproduce a bug
+// in the copying code. If the first attempt gives a different verdict, Replay therefore retries with
+// [sim.Config.Repeat], which does copy the core.
 func (v *Violation) Replay(r replay.Runner, s sim.Spec) (file *replay.File, res sim.Result, err error) {
 	path := replay.File{Spec: s, Draws: v.Draws}
 	for _, repeat := range []bool{false, true} {
@@ -185,9 +193,9 @@ func check(newCluster func() *cluster.Cluster, p *cluster.Params, checks spec.Ch
 		return report
 	}
 
-	// Repeat the search with one worker, so that the reported violation does not depend on goroutine scheduling. This
-	// time, also verify each copy of the core, since a faulty copy can cause violations that no simulation would
-	// reproduce.
+	// Repeat the search with one worker, so that the reported violation does not depend on goroutine scheduling. The
+	// search copies the core at every step, so the violation might also come from a bug in the copying code, which an
+	// ordinary simulation would not reproduce. To detect such a bug, compare each copy with its original this time.
 	t.verifyCopies = true
 	runtime.GC() // Free the first search's visited set so that the second can reuse the memory.
 	again := t.run(1)
@@ -208,8 +216,8 @@ func check(newCluster func() *cluster.Cluster, p *cluster.Params, checks spec.Ch
 // shortenSteps is the step budget for iterative deepening.
 const shortenSteps = 1_000_000
 
-// shorten uses iterative deepening to replace v with the shortest counterexample. If it reaches a limit first, it
-// leaves v unchanged.
+// shorten replaces v with the shortest counterexample, which it finds by iterative deepening. If the search is
+// interrupted or exceeds its step or state limit, v is left unchanged.
 func (t task) shorten(v *Violation) {
 	t.stepsMax = shortenSteps
 	for depth := range int(v.Step) {

@@ -7,12 +7,14 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// A goalListener records which of a goal's milestones occur during one transition.
+// A goalListener records which milestones occur during one transition. A scope's goal is a sequence of events, called
+// milestones, that must occur in order on at least one path.
 //
-// Progress toward the goal is not part of the state, so it would be lost when two paths merge. The search works
-// backward instead, because a state's future does not depend on how it was reached. On leaving a state, it records the
-// longest suffix of the goal's milestones that any path from that state passes. The goal is reached if an initial
-// state's suffix is the entire goal. This adds no states and does not depend on the search order.
+// The search cannot simply count milestones as it moves forward. Two paths may reach the same state with different
+// counts, and only the first path would be continued. Instead, the search counts from the end of the goal as it
+// backtracks. For each state, it stores the largest n such that some path from that state contains the last n
+// milestones. The goal is reached if n equals the length of the goal for some initial state. This method adds no states
+// and does not depend on the search order.
 type goalListener struct {
 	goal scenario.Goal
 
@@ -40,8 +42,8 @@ func (g *goalListener) Observe(e *trace.Event) {
 // reset prepares g for another transition.
 func (g *goalListener) reset() { g.passed = g.passed[:0] }
 
-// extend takes a path that passes the goal's last n milestones and returns the new count after this transition is
-// prepended to the path.
+// extend counts milestones backward across this transition. Given that the goal's last n milestones occur after the
+// transition, it returns n plus the number of immediately preceding milestones that occur during the transition.
 func (g *goalListener) extend(n uint8) uint8 {
 	for _, milestones := range slices.Backward(g.passed) {
 		previous := len(g.goal) - int(n) - 1

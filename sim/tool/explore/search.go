@@ -33,8 +33,8 @@ type search struct {
 	histories visitedSet // fingerprints of the complete histories already checked
 }
 
-// run searches from scratch with n workers. The first worker runs on the calling goroutine, and panics in the other
-// workers are re-raised there.
+// run performs a new search with n workers. The first worker runs on the calling goroutine. If any other worker panics,
+// run propagates the panic to the caller.
 func (t task) run(n int) Report {
 	s := &search{task: t}
 	workers := make([]*worker, n)
@@ -62,8 +62,8 @@ func (t task) run(n int) Report {
 
 	if len(panics) > 0 {
 		p := <-panics
-		// The panicking goroutine's stack trace is lost. Search again on this goroutine, which will most likely hit the
-		// same panic with a useful stack trace.
+		// Recovering from the worker's panic discarded its stack trace. Repeat the search on this goroutine, where the
+		// same panic will most likely occur again and print a useful trace.
 		t.run(1)
 		panic(p)
 	}

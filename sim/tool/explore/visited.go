@@ -25,16 +25,16 @@ const (
 type mark struct {
 	status status
 
-	// milestones is the length of the longest suffix of the scope's goal that any path from this state passes. It is
-	// meaningful only for finished states.
+	// milestones tracks how much of the scope's goal is reachable from this state. A value of n means that some path
+	// from here contains the goal's last n events, in order. It is valid only for finished states. See goalListener.
 	milestones uint8
 
-	// height is the depth searched below the state, in steps, up to MaxDepth:
+	// height is the number of steps searched beyond this state, at most MaxDepth. Its meaning depends on the status:
 	//
-	//   - For a finished state, it is the length of the longest outgoing path. It is used to compute Report.Depth when
-	//     another path reaches the state.
-	//   - For a truncated state, it is the number of steps that remained before the depth limit. A path that arrives
-	//     with more steps remaining must search the state again.
+	//   - finished: height is the length of the longest path from the state. When another path reaches the state,
+	//     Report.Depth can be updated without searching again.
+	//   - truncated: height is the number of steps that remained before the depth limit. If another path arrives with
+	//     more steps remaining, the state must be searched again.
 	height uint16
 }
 
@@ -67,8 +67,8 @@ type slot struct {
 	mark      mark
 }
 
-// visit adds fingerprint fp to the set with status open, unless it is already present. It returns the previous mark,
-// whose status is unseen if the state is new.
+// visit adds a fingerprint to the set and marks it as open, unless it is already present. It returns the fingerprint's
+// previous mark. For a new fingerprint, the returned mark has the status "unseen".
 func (v *visitedSet) visit(fp uint64) mark {
 	s := &v.shards[fp%shardCount]
 	s.mu.Lock()

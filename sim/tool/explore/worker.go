@@ -34,9 +34,9 @@ type worker struct {
 
 // A node is a state on a worker's current path.
 //
-// The worker makes up to two passes over a node's transitions. The first pass defers successors that other workers have
-// opened. If any were deferred, a second pass repeats every transition and helps search the successors that are still
-// open.
+// To avoid duplicating work, a worker makes up to two passes over a node's transitions. In the first pass, it skips
+// successors that other workers are already searching. If it skipped any, it takes every transition a second time and
+// helps search the successors that are still unfinished.
 type node struct {
 	cluster *cluster.Cluster
 	history recorder.Recorder // history up to this state; empty unless linearizability is checked
@@ -44,13 +44,15 @@ type node struct {
 	choices choice.Odometer   // enumerates outgoing transitions, wrapping around after the last
 	mark    mark              // accumulated from the successors searched so far; published by leave
 
-	// fingerprint identifies the state in the visited set. clusterFingerprint is used to detect cycles. It excludes the
-	// history, whose timestamps can differ on each trip around a cycle.
+	// fingerprint identifies the state in the visited set. clusterFingerprint is used to detect cycles. Unlike
+	// fingerprint, it excludes the history of calls, because the timestamps in the history could make a repeated state
+	// look new.
 	fingerprint        uint64
 	clusterFingerprint uint64
 
-	// countTransitions controls whether this pass's transitions are counted in the report. It is set only for the first
-	// pass by the worker that opened the state, so that the counts do not depend on the number of workers.
+	// countTransitions controls whether transitions from this node are counted in the report. Several workers may
+	// search the same state, but the totals must not depend on the number of workers. Therefore only the first worker
+	// to reach a state counts its transitions, and only during the first pass.
 	countTransitions bool
 
 	deferred   bool // the first pass skipped a successor that another worker had opened
@@ -128,8 +130,8 @@ func (t *task) decisive(failures []*trace.Failure) *trace.Failure {
 	return sim.Decisive(failures, sim.Spec{Checks: t.checks})
 }
 
-// advance takes the current node's next transition, selected by from.choices, and handles the outcome. The step runs on
-// a copy of the state, stored in the next node on the path.
+// advance takes the next transition from the current node and handles the outcome. from.choices selects the transition.
+// To leave the current state intact, advance copies it into the next node on the path and runs the step there.
 func (w *worker) advance(from *node) {
 	to := w.at(w.depth + 1)
 	c := to.cluster
@@ -232,8 +234,9 @@ func (w *worker) arrive(from, to *node) {
 		to.countTransitions = false
 		w.enter(to)
 	case before.status == truncated && stepsLeft > int(before.height):
-		// This path reaches the state sooner, so successors that were beyond the depth limit may now be within it.
-		// Reopen the state and count its transitions again, so that Report.Steps reflects all the work done.
+		// The earlier search from this state was cut off by the depth limit. The current path is shorter, so the search
+		// can now go further. Search the state again, and recount its transitions so that Report.Steps reflects all the
+		// work done.
 		w.visited.update(to.fingerprint, mark{status: open})
 		to.countTransitions = true
 		w.enter(to)
@@ -288,8 +291,8 @@ func (w *worker) enter(n *node) {
 // leave publishes the current node's mark to the visited set and backtracks.
 func (w *worker) leave(n *node) {
 	if n.mark.status == truncated {
-		// The longest path from n is unknown. Record the remaining depth instead, so that arrive can tell whether a
-		// later path to n could search deeper.
+		// The depth limit cut off the search below n, so the length of its longest path is unknown. Record how many
+		// steps were available instead. If a later path reaches n with more steps to spare, n is searched again.
 		n.mark.height = uint16(w.opts.DepthMax - w.depth)
 	}
 	w.visited.update(n.fingerprint, n.mark)
@@ -297,8 +300,8 @@ func (w *worker) leave(n *node) {
 	w.addSuccessor(n, n.mark)
 }
 
-// addSuccessor merges the mark of n, a finished or truncated successor, into the current node's mark and updates the
-// reported depth.
+// addSuccessor propagates search results from node n to its parent, the current node, and updates Report.Depth. The
+// successor argument is the mark for n, and its status must be finished or truncated.
 func (w *worker) addSuccessor(n *node, successor mark) {
 	m := &w.at(w.depth).mark
 	if successor.status == truncated {

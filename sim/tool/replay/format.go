@@ -84,8 +84,8 @@ func Parse(text []byte) (*File, error) {
 	if f.Verdict == 0 {
 		return nil, errors.New("no verdict")
 	}
-	// Reject unknown properties, because a misspelled one would never match a fuzzed run's failure. Custom Go clients
-	// are exempt, since they can define their own properties.
+	// Reject unknown property names. A replay looks for violations of the named property, so a misspelled name could
+	// make an existing bug look fixed. Custom Go clients are exempt, since they can define their own properties.
 	if _, exists := property.Find(f.Property); !exists && f.Verdict == sim.Violation && f.Client == "" {
 		return nil, fmt.Errorf("unknown property %.40q", f.Property)
 	}

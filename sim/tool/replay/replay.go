@@ -1,8 +1,8 @@
 // Package replay records simulations as text files and replays them.
 //
-// A seed reproduces a run on only one version of the code. A replay file stores the run's named random draws instead,
-// so it survives most simulator changes and can represent a shrunk run that no seed produces. It consists of a comment,
-// a header and the draws in [choice.AppendText] format:
+// A seed reproduces a run on only one version of the code. A replay file instead stores the name and value of every
+// random choice (draw) in the run. It therefore survives most simulator changes, and it can represent a shrunk run that
+// no seed produces. A file consists of a comment, a header and the draws in [choice.AppendText] format:
 //
 //	# Two grants arrive in one read. The request for the first was canceled.
 //	# The second must still be reported.
@@ -48,9 +48,9 @@ type File struct {
 	Step     int64  // step at which the failure was detected; 0 if the run passed
 
 	Draws []choice.Draw
-	// Preemptions lists the code locations at which the run preempted a guest. It is not needed for replay. Draws
-	// identify preemption points by counting them, so code changes can shift them; the locations help find the race
-	// again. See [File.Locate].
+	// Preemptions lists the code locations at which the run preempted a WebAssembly guest; see [File.Locate]. The list
+	// is optional, but helps reproduce a race after the guest's code changes. The draws alone record only how many
+	// preemption points to skip, and in changed code the same count may lead to a different location.
 	Preemptions []Preemption
 
 	// Seeded indicates that the file stores only a seed and no draws, so it is valid for just one version of the code.
@@ -69,9 +69,12 @@ type Runner interface {
 	Run(seed uint64, c sim.Config) (sim.Result, error)
 }
 
-// Record runs a simulation on r and records its draws, which come from c.Source, or from seed if c.Source is nil. The
-// run uses new clients and stops at the first failure. If a run from a seed exceeds [choice.MaxDraws] draws, the file
-// is Seeded. Record returns an error only if r does. The caller should set Comment and Build.
+// Record runs a simulation on r and records its random draws. The draws come from c.Source, or are generated from the
+// seed if c.Source is nil. In the latter case, a run that makes more than [choice.MaxDraws] draws is recorded as just
+// its seed; see [File.Seeded].
+//
+// The run uses new client instances and stops at the first failure. Record returns an error only if r.Run does. The
+// caller should fill in the file's Comment and Build fields.
 func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 	fromSeed := c.Source == nil
 	if fromSeed {
@@ -109,12 +112,14 @@ func OfSeed(res *sim.Result) *File {
 	return f
 }
 
-// Replay runs f on r and returns a new recording of the run. The file's Spec and draws override c. The caller must
-// ensure that r runs the file's client.
+// Replay runs f on r and returns a new recording of the run. The file's Spec and draws take precedence over the
+// settings in c. The runner must use the client that the file was recorded with.
 //
 // Replay returns a [*choice.Divergence] if the simulation requests a draw that is not in f, and a different error if
-// draws are left over. In both cases, recorded and res describe a similar run (see [choice.Replay]), which can show
-// that a failure persists but not that it is fixed. If r itself fails, recorded is nil.
+// draws are left over. In both cases, it still returns a recording and a result, but the run only approximates the
+// original (see [choice.Replay]). If such a run passes, the bug is not necessarily fixed.
+//
+// If r.Run returns an error, the returned recording is nil.
 func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, err error) {
 	c.Spec = f.Spec
 	c.FailFast = true
@@ -144,8 +149,8 @@ func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, e
 	return recorded, res, err
 }
 
-// Locate fills in f.Preemptions by replaying f on r, skipping the replay if f never preempts. r must use the build that
-// recorded f.
+// Locate replays f to find the code locations of its preemptions, and stores them in f.Preemptions. It skips the replay
+// if f contains no preemptions. The runner must use the same build that recorded f.
 func (f *File) Locate(r Runner) {
 	f.Preemptions = nil
 	if cluster.Distances(f.Draws) == 0 {
@@ -165,8 +170,10 @@ func (f *File) Fails() bool {
 	return recorded.Fails()
 }
 
-// LostDraws returns the names of f's nonzero scenario draws that are missing from again, a new recording of f. These
-// draws were renamed or removed in the simulator, which may have disabled the fault that f is meant to test.
+// LostDraws returns the names of scenario settings that f uses but the simulator no longer supports. The argument must
+// be a new recording made by replaying f. A setting is lost if its draw is nonzero in f and absent from the new
+// recording, which happens when the draw is renamed or removed. In that case, f may no longer inject the faults it was
+// meant to test.
 func (f *File) LostDraws(again *File) (names []string) {
 	drawn := again.Draws[:choice.ScenarioDraws(again.Draws)]
 	for _, d := range f.Draws[:choice.ScenarioDraws(f.Draws)] {

@@ -13,20 +13,23 @@ import (
 //
 //	found ID in seed 7: go run ./cmd/ticketsim run 7
 //
-// The seed is the first example the sweep encountered. It can vary with timing, and the final report may show a simpler
-// one. An Announcer ignores write errors and is not safe for concurrent use.
+// The message names the first seed that hit the failure. Which seed that is depends on timing, and the final report may
+// pick a different seed with a simpler run.
+//
+// An Announcer ignores write errors and is not safe for concurrent use.
 type Announcer struct {
 	Out io.Writer
 
-	// Command, if non-nil, returns a command that reproduces a seed, overriding the default ticketsim command. knownID
-	// is set only when announcing a known violation that occurs too often.
+	// Command optionally overrides how the reproduction command is built. By default, the command runs ticketsim. If
+	// the announcement is about a known violation that occurs too often, knownID is the violation's ID; otherwise it is
+	// empty.
 	Command func(seed uint64, knownID string) string
 
 	announced []string // the IDs that were announced with a seed
 }
 
-// Update announces the new findings in a sweep's totals, and any known violation that is too frequent so far. Use it as
-// [sweep.Options.Progress].
+// Update announces any new findings in a sweep's running totals. It also announces known violations that are occurring
+// much more often than expected. It can be used as the [sweep.Options.Progress] callback.
 func (a *Announcer) Update(total *sweep.Chunk) {
 	a.Findings(total.Findings)
 	for _, id := range total.ViolationIDs() {

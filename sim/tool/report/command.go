@@ -39,23 +39,24 @@ func SeedCommand(seed uint64, s sim.Spec) string {
 	return runCommand(strconv.FormatUint(seed, 10), s)
 }
 
-// ResultCommand returns the [SeedCommand] that reproduces r. To keep the command short, it lists only the known
-// violations that occurred in r. It adds --repeat if the failure may take several runs to appear.
+// ResultCommand returns a command that reproduces r from its seed. To keep the command short, the --known flag lists
+// only violations that actually occurred. The command includes --repeat if the failure may take several runs to appear.
 func ResultCommand(r *sim.Result) string {
 	s := r.Spec
 	if r.Violations != nil { // A crashed run has no violation list to filter by.
 		s.Known, _ = s.Known.Split(r.Violations)
 	}
-	// Internal errors also get --repeat, because some simulator code, such as cluster copying, runs only in
-	// repetitions.
+	// An internal error may also need --repeat to reproduce. The bug could be in simulator code that is used only when
+	// a run is repeated, such as the code that copies a cluster.
 	if property.NeedsRepeat(r.Property) || r.Verdict == sim.InternalError {
 		return SeedCommand(r.Seed, s) + " --repeat"
 	}
 	return SeedCommand(r.Seed, s)
 }
 
-// ReplayCommand returns the command that replays a file recorded with s, followed by any extra flags. The command names
-// the client explicitly, because ticketsim refuses to run a package or driver that is named only in a file.
+// ReplayCommand returns the command that replays a file, with any extra flags appended. s is the Spec that the file was
+// recorded with. The command names the client explicitly because, for security, ticketsim runs a package or driver only
+// if it appears on the command line.
 func ReplayCommand(file string, s sim.Spec, flags ...string) string {
 	return runCommand(file, s.OnlyClient(), flags...)
 }
@@ -69,7 +70,8 @@ func runCommand(target string, s sim.Spec, flags ...string) string {
 }
 
 // findingCommand returns a command that reproduces f, or "" if there is none. If f has both a seed and a replay file,
-// preferFile selects the file, which gives a shorter run but may not exist on the reader's machine.
+// the command uses the seed unless preferFile is set. The file gives a shorter run, but someone reading the report on
+// another machine may not have it.
 func findingCommand(f *sweep.Finding, preferFile bool) string {
 	switch {
 	case !f.Fails() || !sweep.Reproducible(&f.Example):

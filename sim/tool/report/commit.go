@@ -9,8 +9,8 @@ import (
 // Commit returns the abbreviated commit hash of the code under test, as stamped into this binary by "go build". It
 // appends "-dirty" if the working tree had uncommitted changes.
 //
-// It returns "" if the commit is unknown. This happens under "go run" and "go test", which do not stamp binaries, and
-// when s specifies a guest or driver, which is built separately and could come from any repository.
+// It returns "" under "go run" and "go test", which do not stamp binaries. It also returns "" if the client under test
+// is a WebAssembly guest or a driver, because those are built separately and could come from any repository.
 func Commit(s sim.Spec) string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok || s.OnlyClient() != (sim.Spec{}) {

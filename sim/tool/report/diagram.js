@@ -15,8 +15,9 @@ function lanesOf(timeline, rows) {
   return [...lanes].sort((a, b) => laneOrder(a) - laneOrder(b));
 }
 
-// placeLanes spreads the lanes over about half the width. It leaves a gap between clients and nodes for message arrows
-// and labels, and a left margin wide enough for step numbers with the given number of digits.
+// placeLanes positions the diagram's vertical lanes, using about half of the available width. It leaves a gap between
+// the clients and the nodes for message arrows and labels. The left margin fits a step number with the given number of
+// digits.
 function placeLanes(lanes, width, digits) {
   const narrow = width < 640;
   const left = narrow ? 16 + 7 * digits : 24 + 8 * Math.max(4, digits);
@@ -45,7 +46,7 @@ function drawHeads(timeline, lanes, layout) {
   });
 }
 
-// Arrow style for each message fate: the fraction of the line to draw, its tip, and a label for abnormal fates.
+// Arrow style for each delivery status: the fraction of the line to draw, its tip, and an optional label.
 const fates = {
   'read': {part: 1, end: 'arrow'},
   'late': {part: 1, end: 'open', word: 'too late'},
@@ -58,8 +59,8 @@ const fates = {
 
 const charWidth = 7.5; // generous estimate of a label's average character width, in pixels
 
-// fitLabel shortens a message label to about width pixels. It keeps a token's last digits, which distinguish it from
-// other tokens.
+// fitLabel shortens a message label to fit the given width in pixels. When abbreviating a fencing token, it keeps the
+// last digits, because tokens often share a prefix.
 function fitLabel(label, width) {
   const room = Math.floor(width / charWidth);
   if (label.length > room) label = label.replace(/#[\d…]{2,}(\d{3})$/, '#…$1');
@@ -68,8 +69,8 @@ function fitLabel(label, width) {
   return room > 3 ? label.slice(0, room - 1) + '…' : '';
 }
 
-// drawMessage draws an arrow between two points, styled by the fate of the message. If there is a gap between the
-// lanes, the label is drawn there.
+// drawMessage draws a message as an arrow between two points. The arrow's style shows whether the message was read,
+// lost, and so on. The label goes in the gap between the client and node lanes, and is omitted if there is no gap.
 function drawMessage({fate, origin, brief}, x1, y1, x2, y2, gap) {
   const {part, end, word} = fates[fate];
   const direction = Math.sign(x2 - x1);
@@ -142,8 +143,8 @@ function drawEvent(event, layout, y, badges) {
   return shapes;
 }
 
-// A Diagram is drawn beside a list of rows. It is split into parts that are drawn when they approach the viewport,
-// so that long runs stay responsive.
+// A Diagram is the sequence diagram beside the event list. To keep the page responsive for long runs, the diagram is
+// split into parts, and each part is drawn only when it is about to scroll into view.
 class Diagram {
   constructor(timeline, rows, layout, list) {
     Object.assign(this, {timeline, layout, list, events: []});

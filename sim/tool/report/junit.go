@@ -31,15 +31,15 @@ type junitCase struct {
 	Output  string        `xml:"system-out,omitempty"`
 }
 
-// A junitProblem explains why a test case did not pass. Some viewers show only Message, so it holds the reproduction
-// command when there is one.
+// A junitProblem explains why a test case did not pass. We put the reproduction command, if any, in Message because
+// some JUnit viewers show only that field.
 type junitProblem struct {
 	Message string `xml:"message,attr"`
 	Text    string `xml:",chardata"`
 }
 
-// WriteJUnit writes the report as JUnit XML. The "sweep" suite holds the overall verdict, with the sweep summary as its
-// output. The other suites contain one test case per finding, CI step and scorecard rule.
+// WriteJUnit writes the report as JUnit XML. A suite named "sweep" holds the overall verdict and the summary text. The
+// other suites contain a test case for each finding, each CI step and each rule.
 func (r *Report) WriteJUnit(w io.Writer) error {
 	overall := junitSuite{Name: "sweep"}
 	verdict := overall.testCase("verdict")

@@ -8,8 +8,9 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// KnownText returns an indented line for each violation in c, known or new, and for each entry in c.Known that did not
-// occur. IDs and percentages are formatted so that they can be copied into a [spec.Known] list.
+// KnownText lists the violations that a sweep found, one per indented line, and labels them as known or new. It also
+// lists known violations that did not occur. IDs and percentages are formatted so that they can be copied into a
+// [spec.Known] list.
 func KnownText(c *sweep.Chunk) string { return rowsText(violationRows(c)) }
 
 // knownRows is like violationRows, but returns nil if the sweep has no list of known violations.
@@ -46,9 +47,10 @@ func violationRows(c *sweep.Chunk) []row {
 	return slices.Concat(known, unseen, fresh)
 }
 
-// onlyKnown reports whether every violation of a broken rule is on the known list. A violation can break more rules
-// than the one its ID names. If no ID names this rule, any violation could be responsible, so all of them must be
-// known.
+// onlyKnown reports whether the given rule was broken only by known violations.
+//
+// A violation can break several rules, but its ID mentions just one. If none of the IDs mentions this rule, we cannot
+// tell which violation broke it. In that case, onlyKnown returns true only if every violation in the sweep is known.
 func onlyKnown(c *sweep.Chunk, ruleID string) bool {
 	namesRule := spec.KnownOf(ruleID).Accepts
 	if !slices.ContainsFunc(c.ViolationIDs(), namesRule) {

@@ -15,8 +15,8 @@ const (
 	blockRunesMax   = 20_000  // longer code blocks are truncated
 )
 
-// WriteSummary writes the report as Markdown for a GitHub job summary. It includes the verdict, the top finding, what
-// was tested, the scorecard, and as many findings as fit in 900 kB.
+// WriteSummary writes the report as Markdown for a GitHub job summary. The output starts with the verdict, the top
+// finding, test statistics and the status of each rule. It then lists as many findings as fit in 900 kB.
 func (r *Report) WriteSummary(w io.Writer) error {
 	var b strings.Builder
 	if r.Failed == "" {

@@ -53,8 +53,8 @@ type scenarioRow struct {
 // runPagesMax is the number of findings whose run pages are embedded in a report.
 const runPagesMax = 20
 
-// WriteHTML writes the report as a self-contained HTML file. It shows findings and coverage, and embeds a run
-// page for each of the first 20 findings.
+// WriteHTML writes the report as a self-contained HTML file that shows findings and coverage. For each of the first 20
+// findings, the file also embeds a page that visualizes the failing run.
 func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{Title: "ticketsim: sweep report"}
 	data := sweepPageData{JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed, Began: r.whenText()}
@@ -94,8 +94,9 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		}
 		file, err := replay.Load(f.ReplayFile)
 		if err == nil && row.Fails && i < runPagesMax && r.Session.CanRun(file.Spec) {
-			// Replay first to find the failing run, which may be a fuzzed variant of the file. If this binary differs
-			// from the build that was swept, the failure may not reproduce at all.
+			// Replay the file first to get a run that actually fails. Replay also tries random variations of the
+			// recording, so the failing run may differ from the file. There may be no failing run at all if the sweep
+			// used a different build.
 			if again := r.Session.Replay(file, false); again.State.Fails() {
 				if err := p.addRunPage(fmt.Sprint("page-", i), Explain(r.Session, again.File), &row); err != nil {
 					return err

@@ -28,8 +28,9 @@ type page struct {
 	Data   []dataBlock
 }
 
-// A dataBlock is data embedded in a page for its scripts to read. Text is gzipped, which makes a long run about ten
-// times smaller, and then base64-encoded so that it cannot close the enclosing script element.
+// A dataBlock holds data that is embedded in a page for its scripts to read. Text is gzipped and then base64-encoded.
+// Compression makes the data for a long run about ten times smaller, and the encoding ensures that it cannot contain
+// "</script>".
 type dataBlock struct{ ID, Text string }
 
 // add adds the output of render as a data block.

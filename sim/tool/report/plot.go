@@ -63,8 +63,8 @@ func (p *plotter) observe(e *trace.Event) {
 
 // plot builds the plot for history h. failure is the time of the run's failure, or trace.Never if it passed.
 func (p *plotter) plot(h *model.History, failure trace.Time) *plot {
-	// End the plot at the last operation. The run may then sit idle for a long time, waiting for leases to expire and
-	// the last fault burst to end.
+	// End the plot at the last operation rather than at the end of the run. A run can sit idle for a long time after
+	// its last operation, waiting for leases to expire and faults to stop.
 	var end trace.Time
 	for i := range h.Ops {
 		if !h.Ops[i].Lane {

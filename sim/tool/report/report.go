@@ -1,11 +1,11 @@
 // Package report renders the results of simulations and sweeps.
 //
 //   - [Describe] and [WriteFindings] produce text for a terminal.
-//   - A [Report] presents sweeps and steps as Markdown, JUnit XML, JSON and HTML.
+//   - A [Report] presents the results of sweeps and other CI steps as Markdown, JUnit XML, JSON and HTML.
 //   - [Explain] builds the HTML page for a single run.
 //
-// Every format is rendered from typed values: [sim.Result], [sweep.Finding] and the events of package
-// [ticketing/sim/tool/report/timeline]. An HTML page is a single file that loads nothing from the network.
+// All formats are generated from the same structured data: [sim.Result], [sweep.Finding] and the events of package
+// [ticketing/sim/tool/report/timeline]. Each HTML page is a single file that loads nothing from the network.
 package report
 
 import (
@@ -46,9 +46,10 @@ type Report struct {
 
 // New builds a report from the results of any number of clients and builds. The caller sets Failed, Steps and Session.
 //
-// If nightlyID is not empty, the report covers only the clients swept in that nightly run, and only that run must be
-// complete. This keeps a retired client's old results from affecting every future report. If no sweep has that ID, the
-// report covers all clients and includes a Gap with only the ID set.
+// If nightlyID is not empty, the report covers only the clients tested in that nightly run, and gaps in other runs are
+// ignored. This keeps the old results of a client that is no longer tested from affecting every future report.
+//
+// If there are no results for nightlyID, the report covers all clients and records the missing run in Gaps.
 func New(nightlyID string, all ...*sweep.Results) *Report {
 	r := &Report{NightlyID: nightlyID}
 	hasNight := func(results *sweep.Results) bool { return results.HasNightlyID(nightlyID) }
@@ -83,9 +84,13 @@ func New(nightlyID string, all ...*sweep.Results) *Report {
 	return r
 }
 
-// WriteJSON writes the report as a JSON object. Its fields are "failed" (absent if the sweeps passed), "sweeps" (a
-// [sweep.Total] per Spec and build, with its [RuleCommands] but no findings or probes), "findings" (see
-// [sweep.Finding]), "gaps" (see [sweep.Gap]) and "steps" (see [Step]).
+// WriteJSON writes the report as a JSON object with these fields:
+//
+//   - "failed": why the sweeps did not pass; omitted if they passed
+//   - "sweeps": a [sweep.Total] for each Spec and build, with [RuleCommands] added and findings and probes removed
+//   - "findings": a list of [sweep.Finding]
+//   - "gaps": a list of [sweep.Gap]
+//   - "steps": a list of [Step]
 func (r *Report) WriteJSON(w io.Writer) error {
 	type total struct {
 		*sweep.Total
@@ -110,8 +115,8 @@ func (r *Report) WriteJSON(w io.Writer) error {
 	return enc.Encode(doc)
 }
 
-// whenText describes the nightly run and the start time of the latest sweep, so that readers can recognize a stale
-// report. It returns "" if there are no sweeps.
+// whenText returns a note saying which nightly run the report covers and when the latest sweep began. This helps
+// readers recognize a stale report. The note is empty if there are no sweeps.
 func (r *Report) whenText() string {
 	if r.Began.IsZero() {
 		return ""

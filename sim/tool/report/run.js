@@ -175,8 +175,8 @@ function mark(n) {
     html('ul', timeline.steps.get(event.step).map(line => html(line === event ? 'li.this' : 'li', line.text))));
 }
 
-// select focuses event n, revealing it and its neighbors if it is hidden. The URL update is debounced because browsers
-// rate-limit history changes.
+// select moves the focus to event n. If the event is hidden, it is revealed along with its neighbors. select also
+// updates the URL, but debounces the update because browsers rate-limit the History API.
 function select(n) {
   const {timeline} = page;
   if (!timeline.events[n - 1]) return;

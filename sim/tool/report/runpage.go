@@ -24,15 +24,15 @@ type Run struct {
 	plot *plot // latency plot for the last timeline; nil if the run is short
 }
 
-// The latency plot is drawn for runs with at least plotOpsMin operations, and Porcupine's visualization for runs with
-// at most visualizationOpsMax.
+// Thresholds for the optional parts of a page. The latency plot is omitted if a run has fewer than plotOpsMin
+// operations. Porcupine's visualization is omitted if it has more than visualizationOpsMax.
 const (
 	plotOpsMin          = 100
 	visualizationOpsMax = 2000
 )
 
-// Explain replays files on s and collects the content of a page. Pass either one file, or a shrunk file followed by
-// its original.
+// Explain replays the given files and returns the data for an HTML page that explains the run. Pass either a single
+// replay file, or a shrunk file followed by the original.
 func Explain(s *sweep.Session, files ...*replay.File) *Run {
 	r := &Run{}
 	var recorder *timeline.Recorder

@@ -47,9 +47,11 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 	return rows
 }
 
-// ruleCommand returns a command that reproduces violation id in the given seed, even if id is on the known list. For an
-// invariant, the command checks only that invariant, because another one might fail first. ruleCommand returns "" if
-// the sweep found nondeterminism, since its seeds might not fail when run in isolation.
+// ruleCommand returns a command that reruns a seed to reproduce the given violation, even if it is a known one. If an
+// invariant was violated, the command disables the other checks, since one of them might fail first and end the run.
+//
+// ruleCommand returns "" if the sweep detected nondeterminism, because rerunning the seed might not reproduce the
+// violation.
 func ruleCommand(c *sweep.Chunk, id string, seed uint64) string {
 	if slices.ContainsFunc(c.Findings, func(f sweep.Finding) bool { return property.NeedsRepeat(f.Example.Property) }) {
 		return ""

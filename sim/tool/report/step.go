@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// StepFile is the name of the file that marks the directory of a [Step]. It holds the step's exit status in decimal,
-// or "skipped", and is empty until the step has finished.
+// StepFile is the name of the file that holds a CI step's exit status. Any directory containing this file is treated as
+// a [Step]. The file is empty until the step finishes, and then contains a decimal number or the word "skipped".
 const StepFile = "exit-status"
 
 // Special values of Step.Status for steps that have no exit status.
@@ -23,7 +23,7 @@ const (
 // tailBytes limits how much of a failed step's stdout and stderr a report shows. It applies to each stream separately.
 const tailBytes = 8 << 10
 
-// A Step is the outcome of a CI step to include in a report, such as a model checker or test run. It is stored as a
+// A Step is the outcome of one step of a CI job, such as running the model checker or the unit tests. It is stored as a
 // directory containing a [StepFile] and optional "stdout" and "stderr" files.
 type Step struct {
 	Name   string `json:"name"`             // the name of the directory

@@ -21,8 +21,8 @@ type row struct {
 	Items []string `json:"items"`
 }
 
-// SummaryText formats s as about five indented lines: the operation counts, the effects of the four main fault groups,
-// and each checker's results.
+// SummaryText formats s as about five indented lines. They show how many operations ran, what effects the main faults
+// had, and what each checker found.
 func SummaryText(s *summary.Summary) string { return rowsText(briefRows(s)) }
 
 // DetailsText is like [SummaryText], but includes every counter in s and the client name from spec.
@@ -42,8 +42,8 @@ func briefRows(s *summary.Summary) []row {
 		faultsRow(s.Effects),
 	}
 
-	// A history with no grants is trivially linearizable. List such histories separately only if they are the only ones
-	// that passed.
+	// A history in which no lock was granted is trivially linearizable. Normally we count these together with the other
+	// linearizable histories. If there are no others, keep them separate to show that nothing was really tested.
 	histories := maps.Clone(s.Histories)
 	if histories[summary.Linearizable] > 0 {
 		histories[summary.Linearizable] += histories[summary.Vacuous]
@@ -81,8 +81,9 @@ func faultsRow(e summary.Effects) row {
 	}}
 }
 
-// otherFaults lists the fault groups for which a summary shows injection counts. For the four main groups it shows
-// observed effects instead, because an injected fault may have no effect: a delayed reply is not always overtaken.
+// otherFaults lists all fault groups except the four main ones. A summary reports how often these faults were injected.
+// For the main groups, it reports how often they had an effect, which is not the same: for example, delaying a reply
+// does not always cause it to arrive out of order.
 var otherFaults = slices.DeleteFunc(slices.Clone(summary.FaultNames), func(name string) bool {
 	return slices.Contains([]string{
 		fault.Reordering.String(), fault.Drops.String(), fault.LeaderChanges.String(), fault.LeaseExpiries.String(),

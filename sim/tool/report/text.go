@@ -59,8 +59,8 @@ func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
 // textFindingsMax keeps the output of WriteFindings on one screen.
 const textFindingsMax = 6
 
-// WriteFindings writes up to six findings as text, with a reproduction command for each failing one. If the first
-// finding fails, it is described in full. Write errors are ignored.
+// WriteFindings writes up to six findings as text. Findings that still fail are followed by a command that reproduces
+// them. Only the first finding is described in full, and only if it still fails. Write errors are ignored.
 func WriteFindings(w io.Writer, findings []sweep.Finding) {
 	separator := "\n"
 	for i, f := range findings {

@@ -50,8 +50,8 @@ const keepUnits = text => text.replace(/(\d) (m?s)\b/g, '$1\u00a0$2');
 
 const lanesByTitle = new Map();
 
-// laneOf returns the lane of a client, node, lock or caller; only a caller's lane has a client. Equal arguments return
-// the same object, so lanes can be map keys.
+// laneOf returns the diagram lane for a client, node, lock or caller. The client argument is needed only for callers.
+// Calls with the same arguments return the same object, so lanes can be used as map keys.
 function laneOf(kind, name, client) {
   const title = kind === 'caller' ? `caller ${name} of client ${client}` : `${kind} ${name}`;
   if (!lanesByTitle.has(title)) lanesByTitle.set(title, {kind, name: String(name), client, title});
@@ -81,8 +81,14 @@ function laneOrder({kind, name, client}) {
   return {client: name * 1000 + 999, node: 1e6 + +name, lock: 2e6 + name.charCodeAt(0)}[kind];
 }
 
-// bandsOf returns the intervals to draw as bands: a caller waiting for, holding or releasing a lock, a connection, a
-// leader's term, or a server-side grant. Bounds are event numbers; the end is Infinity if the band outlasts the run.
+// bandsOf returns the intervals to draw as vertical bands in the diagram. A band shows one of the following:
+//
+//   - a caller waiting for, holding or releasing a lock
+//   - an open connection
+//   - a node acting as leader
+//   - a lock that the server considers held
+//
+// Each band starts and ends at an event number. The end is Infinity if the band is still open when the run ends.
 function bandsOf(timeline) {
   const all = [];
   const open = new Map();
@@ -164,8 +170,9 @@ function placeSideBySide(bands) {
   return bands;
 }
 
-// rowsOf returns the rows to display: visible events, collapsed groups of hidden events, pauses of 10 ms or more, and,
-// in a long run, a marker where the fully recorded steps begin.
+// rowsOf returns the rows of the event list. Each row is a visible event, a collapsed group of hidden events, or a
+// pause of 10 ms or more. A long run omits most of its early events, so an extra row marks where the full recording
+// begins.
 function rowsOf(timeline, shows) {
   const rows = [];
   let hidden = [];

@@ -27,7 +27,7 @@ func (b batch) Run(primary, verifier *worker.Runner) any {
 	return b.runOn(&Session{runner: primary}, &Session{runner: verifier})
 }
 
-// runOn runs b's seeds on primary and returns their sum. It uses verifier to rerun:
+// runOn runs the batch on the primary session and returns the combined results. It uses the verifier session to rerun:
 //
 //   - every seed with a violation, to check that the failure does not depend on earlier runs;
 //   - a sample of the passing seeds, to check determinism.
@@ -57,8 +57,9 @@ const determinismEvery = 128
 
 // checksDeterminism reports whether a passing seed should be rerun to check that it is deterministic.
 func (b batch) checksDeterminism(seed uint64) bool {
-	// Always check a driver's first seed. A driver is a separate program that can read unsimulated input, such as a
-	// file, and most driver sweeps run fewer than determinismEvery seeds.
+	// For a driver, always check the first seed of the sweep. Drivers are separate programs, so they can be made
+	// nondeterministic by input that the simulator does not control, such as a file. Most driver sweeps are also too
+	// short for the sampling below to pick any seed.
 	if b.Driver != "" && b.StartsSweep && seed == b.Seeds.From {
 		return true
 	}
@@ -83,8 +84,9 @@ func (w *batchRunner) close() {
 	w.verifier.Close()
 }
 
-// run runs a batch and rechecks its findings. If a seed crashes the worker process, the batch stops after that seed and
-// crashed is true. Any error wraps ErrWorker or ErrDriver; the sum is valid regardless.
+// run runs a batch and then reruns its findings to confirm them. If a seed crashes the worker process, the batch stops
+// after that seed and the crashed result is true. Any returned error wraps ErrWorker or ErrDriver. The sum is valid
+// even if there is an error.
 func (w *batchRunner) run(b batch) (sum Sum, crashed bool, err error) {
 	switch {
 	case b.Driver != "":
@@ -98,8 +100,11 @@ func (w *batchRunner) run(b batch) (sum Sum, crashed bool, err error) {
 	return sum, crashed, err
 }
 
-// runDriver runs a batch against a driver. An untestable driver is reported as an error rather than a finding. A driver
-// hang sets crashed even though no worker process dies, because it takes just as long to detect.
+// runDriver runs a batch against a driver. If the driver cannot be tested at all, runDriver returns an error rather
+// than a finding.
+//
+// A hung driver is reported as a crash, so that it counts toward crashesMax. That limit exists because crashes are slow
+// to detect, and the same is true of driver hangs.
 func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
 	sum = b.runOn(w.primary, w.verifier)
 	for i := range sum.Findings {
@@ -131,8 +136,9 @@ func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 		sum, err = w.runOneByOne(b)
 	}
 
-	// If every seed passed this time, return an error so that the crash does not go unreported. Any failure is enough
-	// to explain the crash, because a seed that fails a check and then crashes is reported as a check failure.
+	// If every seed passed this time, return an error so that the crash does not go unreported. If any seed failed,
+	// assume that it caused the crash, even if its result shows a different failure. When a run fails a check and
+	// crashes later, only the failed check is reported.
 	if err == nil && sum.Failed() == 0 {
 		return Sum{}, false, fmt.Errorf("%w on seeds %v, but not when they were rerun: %s", ErrWorker, b.Seeds, crash)
 	}
@@ -151,23 +157,25 @@ func (w *batchRunner) runOneByOne(b batch) (sum Sum, err error) {
 	return sum, nil
 }
 
-// examineFindings reruns each finding's example in a new session and updates the finding to match.
+// examineFindings reruns the example seed of each finding in a new session, and updates the finding if the result
+// differs.
 //
-// Reports include a command that reruns the example's seed in a new process, and that command must reproduce the
-// failure. Rerunning with new clients would not guarantee this, because a client can keep state in package variables.
+// Reports give the user a command that reruns the seed in a new process, so the finding must describe what happens
+// there. Creating new client instances in the existing process would not be enough, because a client can keep state in
+// package variables.
 func (w *batchRunner) examineFindings(sum *Sum) {
 	findings := sum.Findings
 	sum.Findings = nil
 	for _, f := range findings {
 		fresh := w.examine(&f)
 		if fresh.ID() != f.ID {
-			// In isolation, the seed fails differently or is not Reproducible. A finding stores only its example run,
-			// so apply the example's new verdict and ID to all of the finding's runs.
+			// When run on its own, the example seed fails differently or not at all. The finding's other seeds are not
+			// stored and cannot be rerun, so assume that they behave the same way and reclassify them all.
 			sum.moveRuns(f.Example.Verdict, fresh.Verdict, f.Runs)
 			f.setExample(&fresh)
 		} else if fresh.Seed == f.Example.Seed {
-			// Record any nondeterminism the rerun found. The seeds must match because examine can return a cached
-			// result for a different seed.
+			// The rerun confirmed the failure. It also checked for nondeterminism, so copy its evidence and violations.
+			// Skip this if w.examine returned a cached result for another seed, whose evidence would not apply.
 			f.Example.Evidence = fresh.Evidence
 			f.addViolations(fresh.Violations)
 		}
@@ -184,9 +192,11 @@ type examination struct {
 // examinedMax is the maximum number of examinations a batchRunner caches.
 const examinedMax = 1024
 
-// examine reruns f's example in a new session (and a new worker process, if the client uses one) and returns the
-// result. If an equally good or better example with the same ID was already examined, examine returns the cached result
-// instead, because the sweep will discard f's example anyway.
+// examine reruns the finding's example seed in a new session and returns the result. If the client uses a worker
+// process, the new session starts its own.
+//
+// A sweep keeps only the simplest example of each finding (see betterExample). If f's example is no simpler than one
+// that was already rerun, examine skips the rerun and returns the earlier result.
 func (w *batchRunner) examine(f *Finding) sim.Result {
 	if e, ok := w.examined[f.ID]; ok && !f.betterExample(&e.Finding) {
 		return e.fresh

@@ -14,23 +14,23 @@ import (
 	"ticketing/sim/summary"
 )
 
-// A Chunk holds the results for a range of consecutive seeds, run with one Spec on one build. [Run] and [Total] also
-// use the type for a sum of chunks, whose seeds need not be consecutive.
+// A Chunk holds the results for a range of consecutive seeds, all run with the same Spec on the same build. [Run] and
+// [Total] also use a Chunk to hold the sum of several chunks. In that case, the seeds need not be consecutive.
 type Chunk struct {
 	Build sim.Hash `json:"build"` // see [Session.Build]
 	sim.Spec
 	First uint64 `json:"first"` // lowest seed
 	Sum
 
-	// Repeats is the number of runs in Sum that duplicate another run's seed. It is nonzero only in a [Total] whose
-	// sweeps partially overlap or disagree about a seed's result.
+	// Repeats is the number of duplicate runs in Sum: the number of runs minus the number of distinct seeds. Duplicates
+	// occur only in a [Total], when the merged sweeps partially overlap or have different results for the same seed.
 	Repeats uint64 `json:"repeats,omitempty"`
 
 	// OneOfBuilds is set in a [Total] if the merged directories contain results from more than one build of the client.
 	OneOfBuilds bool `json:"-"`
 
-	// otherSums holds the sum for each directory and the sum across all builds. [ReadResults] sets it for use by
-	// TooFrequent.
+	// otherSums holds the same results grouped in other ways: one sum per directory, and one sum across all builds. It
+	// is set by [ReadResults] so that [Chunk.TooFrequent] can check violation rates in each group.
 	otherSums []Sum
 }
 
@@ -80,8 +80,8 @@ func (s *Sum) addResult(r *sim.Result) {
 	s.Steps += r.Steps
 	s.Operations += r.Ops
 	s.Summary.Add(&r.Summary)
-	// Mix in the seed so that the hash changes even if two seeds merely swap traces. Because Mix maps 0 to 0, first
-	// offset the seed by the SplitMix64 increment.
+	// Mix the seed into each run's hash. Otherwise the sum would stay the same if two seeds swapped traces. Mix(0) is
+	// 0, so add a constant (the SplitMix64 increment) to make seed 0 affect the hash too.
 	s.Hash += sim.Hash(choice.Mix(choice.Mix(r.Seed+0x9e3779b97f4a7c15) ^ uint64(r.Hash)))
 
 	for _, id := range r.Violations {
@@ -97,8 +97,8 @@ func (s *Sum) addResult(r *sim.Result) {
 	s.Verdicts = summary.AddCounts(s.Verdicts, map[sim.Verdict]uint64{verdict: 1})
 }
 
-// hasFailuresOf reports whether every finding and violation in other also appears in s, ignoring run counts. If s
-// covers other's seeds as well, other is redundant and a Total can omit it.
+// hasFailuresOf reports whether s already contains every finding and violation in the other sum. It compares only IDs,
+// not run counts. Total.merge uses it to skip sums that add nothing new.
 func (s *Sum) hasFailuresOf(other *Sum) bool {
 	for _, f := range other.Findings {
 		if !slices.ContainsFunc(s.Findings, func(g Finding) bool { return g.ID == f.ID }) {
@@ -130,8 +130,9 @@ type Shortfall struct {
 	Reason  string      // one line
 }
 
-// Shortfalls reports what c should have tested but did not. Every check in c.Checks and in named is expected to have
-// been exercised. A sweep passes only if it has no shortfalls, no failed runs and no [Chunk.NewViolations].
+// Shortfalls reports what the sweep should have tested but did not. For example, every check in c.Checks must be
+// exercised by at least one run, as must any checks passed as arguments. A sweep passes only if it has no shortfalls,
+// no failed runs and no [Chunk.NewViolations].
 //
 // Shortfalls returns nil if any run failed, because the failure may explain the missing coverage. Known violations do
 // not count as failures for this purpose.
@@ -157,8 +158,8 @@ func (c *Chunk) Shortfalls(named ...spec.Checks) (all []Shortfall) {
 	return all
 }
 
-// shortSweepSeeds is the minimum length at which a sweep is required to exercise the default checks. Shorter sweeps
-// can miss some by chance.
+// shortSweepSeeds is the number of seeds a sweep must run before it is expected to exercise all the default checks. A
+// shorter sweep can miss some of them by chance.
 const shortSweepSeeds = 100
 
 // unevaluated returns the names of required checks that no run in c exercised.
@@ -174,9 +175,9 @@ func (c *Chunk) unevaluated(named []spec.Checks) (names []string) {
 	return slices.Compact(names)
 }
 
-// NotInjected returns the faults and fault groups that c.Faults enables but no run injected, for example because other
-// settings ruled them out or the sweep was too short. It returns nil if a run crashed or hung, because that run's
-// counts are lost.
+// NotInjected returns the faults and fault groups that are enabled in c.Faults but were never injected. This can happen
+// if other settings rule them out or the sweep is too short. NotInjected returns nil if any run crashed or hung,
+// because there is no record of which faults that run injected.
 func (c *Chunk) NotInjected() (names []string) {
 	if c.Summary.Runs() < c.Seeds {
 		return nil
@@ -196,8 +197,8 @@ func (c *Chunk) NotInjected() (names []string) {
 	return names
 }
 
-// NotCovered returns the sorted names of coverage probes that the scenario should hit within c.Seeds seeds but never
-// did. A missed probe means that the scenario no longer tests what it was designed to test.
+// NotCovered returns the sorted names of the coverage probes that were never hit, even though a sweep of this length is
+// expected to hit them. A missed probe means that the scenario no longer tests what it was designed to test.
 //
 // NotCovered returns nil if any run failed, because the failure may explain the missed probes.
 func (c *Chunk) NotCovered() (names []string) {
@@ -216,11 +217,11 @@ func (c *Chunk) NotCovered() (names []string) {
 	return names
 }
 
-// checkRejections returns an error if Porcupine, the linearizability checker, rejected too few histories from
-// faulty-server runs. It serves as a self-test of Porcupine and the lock model.
+// checkRejections verifies that the linearizability checker (Porcupine with the lock model) is able to detect bugs.
 //
-// In a faulty-server run, the server deliberately breaks the protocol, for example by losing a committed grant. Not
-// every such fault is visible to callers, so the check applies to the sweep as a whole rather than to each run.
+// In some runs, the simulated server deliberately breaks the protocol, for example by losing a committed grant.
+// checkRejections returns an error if the checker rejected too few of the histories from those runs. Not every such
+// history is rejected, because some server faults are never visible to callers.
 func (c *Chunk) checkRejections() error {
 	s := &c.Summary
 	floor := coverage.RejectionsFloor(c.Spec, s.FaultyServer)

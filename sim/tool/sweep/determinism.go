@@ -17,12 +17,12 @@ const symptomNotReproducible = "only-within-the-sweep"
 // depend on earlier runs or on chance.
 func Reproducible(r *sim.Result) bool { return r.Symptom != symptomNotReproducible }
 
-// CheckDeterminism reruns the seed that produced first and returns first if the results match. If they differ, or if
-// first is a failure, it returns the result of [Session.Reconcile]. A mismatch is usually reported as a
-// client-determinism violation, or as an internal error if the simulator is at fault.
+// CheckDeterminism reruns a seed to verify the result of its first run. If that run passed and the rerun is identical,
+// the result is returned unchanged. Otherwise [Session.Reconcile] determines the result. A mismatch is usually reported
+// as a "client-determinism" violation, or as an internal error if the simulator is at fault.
 //
-// s should not be the Session that produced first. Confirming a failure requires a new Session, because an earlier seed
-// in the same process may have caused the failure.
+// Call CheckDeterminism on a different Session from the one that performed the first run. To confirm a failure, use a
+// newly created Session, because the failure may have been caused by an earlier seed in the same process.
 func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
 	var second sim.Result
 	if !first.Fails() {
@@ -36,25 +36,25 @@ func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
 	return s.Reconcile(first, second)
 }
 
-// Reconcile determines the final result for a seed whose first run failed or whose two runs differed. It ignores second
-// if first is a failure.
+// Reconcile determines the final result for a seed whose first run failed or whose two runs differed. If the first run
+// failed, the second result is ignored.
 //
-// Reconcile reruns the seed with [sim.Config.Repeat], which repeats the run under variations that should not affect it,
-// and returns:
+// Reconcile reruns the seed with determinism checking enabled (see [sim.Config.Repeat]) and returns:
 //
-//   - first, if the rerun confirms its failure;
-//   - the rerun's result, if it has any other failure;
-//   - a failure that is not [Reproducible], if the rerun passes.
+//   - the first result, if the rerun fails in the same way;
+//   - the rerun's result, if the rerun fails in another way;
+//   - a failure marked as not [Reproducible], if the rerun passes.
 //
-// It skips the rerun and returns first if the client is an untestable driver, or if a client other than a driver
-// crashed or hung.
+// In two cases, it returns the first result without a rerun: when a driver could not be tested, and when a client other
+// than a driver crashed or hung.
 func (s *Session) Reconcile(first, second sim.Result) sim.Result {
 	if Untestable(&first) != nil {
 		return first
 	}
-	// Rerunning a crash or hang can take seconds and is usually unnecessary: a worker process crash was already
-	// reproduced in a new process, and WebAssembly clients start every run from a clean state. Only drivers need
-	// confirmation, because they can depend on unsimulated input.
+	// Rerunning a crash or hang can take seconds and is usually unnecessary. If a worker process crashed, the runner
+	// has already reproduced the crash in a new process. A WebAssembly client starts every run from a clean state, so
+	// it would just crash again. Only drivers need a rerun, because they can depend on input that the simulator does
+	// not control.
 	if first.Crashed() && first.Driver == "" {
 		return first
 	}
@@ -80,12 +80,12 @@ func (s *Session) Reconcile(first, second sim.Result) sim.Result {
 	return unrepeatable(first, second)
 }
 
-// rerunWithNewClients reruns a violation's seed with new clients and returns the resulting failure. If the rerun
-// passes, it returns a failure that is not [Reproducible].
+// rerunWithNewClients reruns a failing seed with new client instances and returns the result. If the rerun passes, the
+// result is a failure marked as not [Reproducible].
 //
-// Sweeps reuse clients, so a run can fail solely because of state left over from an earlier run. These failures tend to
-// share an ID with the reproducible ones and far outnumber them, so each run must be classified before runs are grouped
-// by ID.
+// Sweeps reuse client instances, so a run can fail solely because of state left over from an earlier run. Such failures
+// often have the same ID as a reproducible failure and are far more common. If they were grouped into one finding, they
+// would hide the reproducible seeds. Every violation is therefore rerun before it is added to a finding.
 func (s *Session) rerunWithNewClients(violation sim.Result) sim.Result {
 	if s.runner.Adapter.Sandboxed { // Sandboxed clients start every run from a clean state.
 		return violation
@@ -100,14 +100,15 @@ func (s *Session) rerunWithNewClients(violation sim.Result) sim.Result {
 	return unrepeatable(violation, again)
 }
 
-// unrepeatable returns the failure to report when two runs of a seed differ and rerunning the seed does not reveal why.
-// The failure is not [Reproducible]. It is attributed to the client if either run is a violation or the client is a
-// driver, and to the simulator otherwise.
+// unrepeatable returns the failure to report when two runs of a seed differ and further reruns do not reveal why. The
+// failure is marked as not [Reproducible]. The client is blamed if either run ended in a violation or if the client is
+// a driver. Otherwise the simulator is blamed.
 func unrepeatable(first, second sim.Result) sim.Result {
-	// An intermittent violation suggests that a reused client carried state over from an earlier seed. If the simulator
-	// were leaking state, passing runs would differ too.
+	// If a violation occurs in only some runs of a seed, the likely cause is a reused client that kept state from an
+	// earlier seed. The simulator is an unlikely cause, because its leftover state would also show up as differences
+	// between passing runs.
 	violated := first.Verdict == sim.Violation || second.Verdict == sim.Violation
-	// A driver can read unsimulated input, such as a file.
+	// A driver can read input that the simulator does not control, such as a file.
 	isDriver := first.Driver != ""
 
 	verdict, id := sim.InternalError, property.Nondeterminism

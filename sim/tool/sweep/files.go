@@ -22,9 +22,9 @@ const (
 	filesPerIDMax = 16      // maximum number of files per failure ID in a directory
 )
 
-// runFile replays the named file for sweep p. It returns the outcome as a Finding to log, along with any other failures
-// it encountered. If the file still reproduces its failure, runFile registers it in s.files to avoid saving a duplicate
-// when a seed hits the same failure.
+// runFile replays the named file at the start of a sweep. It returns the outcome as a Finding, along with any unrelated
+// failures found during the replay. A file that still reproduces its failure is added to s.files, so that the sweep
+// does not save a second file for the same failure.
 func (s *Store) runFile(name string, p *Plan) (f *Finding, others []Recording) {
 	f = &Finding{ID: name, Commit: p.Commit, ReplayFile: name, Replay: Unreadable}
 	f.Example.Verdict = sim.Unknown
@@ -50,16 +50,16 @@ func (s *Store) runFile(name string, p *Plan) (f *Finding, others []Recording) {
 		s.files[r.Result.ID()] = name
 	}
 	f.setExample(&r.Result)
-	// Keep the recorded ID even if the file now fails differently. A file that records a passing run has no ID, so use
-	// its name instead.
+	// Identify the finding by the failure ID recorded in the file, even if the replay now fails differently. If the
+	// file records a passing run, there is no failure ID, so use the file name.
 	f.ID = cmp.Or(file.ID(), name)
 	f.Replay, f.Note = r.State, r.Why
 	f.addViolations(r.Result.Violations)
 	return f, r.Others
 }
 
-// runFiles replays every file in the directory for sweep p and returns the outcomes. Any new failure it encounters
-// becomes a finding with its own file.
+// runFiles replays every file in the directory at the start of a sweep and returns the outcomes. If a replay uncovers a
+// new failure, runFiles saves a replay file for that failure and returns it as an additional finding.
 func (s *Store) runFiles(p *Plan) (findings []*Finding, err error) {
 	var others []Recording
 	names, _ := fs.Glob(os.DirFS(s.dir), "*"+replayExt) // The pattern is valid.
@@ -82,9 +82,11 @@ func (s *Store) runFiles(p *Plan) (findings []*Finding, err error) {
 	return findings, nil
 }
 
-// rerunSecondary reruns one seed for each secondary violation from earlier builds and returns the runs that still fail.
-// A secondary violation is one that only ever followed another failure in the same run. It has no replay file, so it
-// would otherwise be forgotten once the first failure is fixed.
+// rerunSecondary checks whether secondary violations from earlier builds still occur. It reruns one seed for each
+// violation and returns the runs that fail.
+//
+// A violation is secondary if it was never the first failure in a run. Only first failures get replay files, so without
+// this check, a secondary violation would be forgotten once the failure before it was fixed.
 func (s *Store) rerunSecondary(p *Plan) (failed []Recording) {
 	seen := map[string]bool{}
 	for _, t := range slices.Backward(s.totals) {
@@ -134,9 +136,9 @@ func (s *Store) saveOther(run Recording, p *Plan) (*Finding, error) {
 // ensureFile returns the name of a replay file that reproduces failure r, saving one if necessary. It returns "" if r
 // is not [Reproducible] or the directory already contains filesPerIDMax files with r's ID.
 //
-// File names are derived from the ID, so they match across directories. If the name is taken by a file that now passes,
-// the new file gets a numeric suffix, because the old file may be the only regression test for another bug with the
-// same ID.
+// File names are derived from the failure ID, so a failure has the same file name in every directory. If the name is
+// taken by an older file that now passes, the new file gets a numeric suffix. The older file is kept because different
+// bugs can share an ID, and it may be the only regression test for one of them.
 func (s *Store) ensureFile(r *sim.Result) (name string, err error) {
 	if name, ok := s.files[r.ID()]; ok {
 		return name, nil
@@ -172,8 +174,9 @@ func (s *Store) saveSeed(path string, r *sim.Result) error {
 	return file.Save(path)
 }
 
-// isReplaceable reports whether the Store may overwrite a finding's file, which is true if the file is seed-only or was
-// deleted. An empty path means that the finding has no file.
+// isReplaceable reports whether the Store may write a new replay file at path. It may do so if the existing file
+// contains only a seed or has been deleted. The result is false for an empty path, which denotes a finding without a
+// file.
 func isReplaceable(path string) bool {
 	if path == "" {
 		return false
@@ -185,10 +188,11 @@ func isReplaceable(path string) bool {
 	return file.Seeded
 }
 
-// saveShrunk records and shrinks f's example and saves it to f's file, provided the file [isReplaceable].
+// saveShrunk shrinks the finding's example run and saves the result in the finding's replay file. It does nothing if
+// the file must not be overwritten; see [isReplaceable].
 //
-// If ctx interrupts shrinking, the file stays seed-only so that a later sweep can try again. Saving a partially shrunk
-// run would make it permanent, because files with draws are never replaced.
+// If ctx is cancelled during shrinking, only the seed is saved, so that a later sweep can try again. A partially shrunk
+// run would never be improved, because the Store does not overwrite files that contain draws.
 func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 	if !isReplaceable(f.ReplayFile) {
 		return nil

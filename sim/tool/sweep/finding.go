@@ -13,8 +13,8 @@ import (
 )
 
 // A Finding groups the failures that share a [sim.Result.ID]. It comes either from seeds that failed on the current
-// build or from a replay file that a [Store] saved on an earlier build. Each run is counted only under its first
-// failure.
+// build or from a replay file that a [Store] saved on an earlier build. A run with several failures counts only toward
+// the finding for its first failure.
 type Finding struct {
 	ID           string            `json:"id"`
 	Runs         uint64            `json:"runs"`                    // number of failing runs on the current build
@@ -30,8 +30,9 @@ type Finding struct {
 	Violations []string `json:"violations,omitempty"` // the IDs of all violations in the runs, sorted
 	Incomplete uint64   `json:"incomplete,omitempty"` // number of runs in which checking was cut short by a limit
 
-	// If Runs is 0, Replay is the outcome of running ReplayFile on the current build and Note is its [Replayed.Why].
-	// Otherwise Note may explain why a finding from an earlier build is still reported.
+	// Replay is the outcome of running ReplayFile on the current build. It is set only for findings that come from a
+	// replay file, which have Runs == 0. Note explains that outcome (see [Replayed.Why]). For a finding carried over
+	// from an earlier build without a file, Note explains why it is still reported.
 	Replay ReplayState `json:"replay,omitempty"`
 	Note   string      `json:"note,omitempty"`
 
@@ -44,8 +45,8 @@ func (f *Finding) Fails() bool { return f.Runs > 0 || f.Replay.Fails() }
 
 // findingOf returns a finding consisting of the single run r.
 func findingOf(r *sim.Result) Finding {
-	// The summary counts two kinds of server misbehavior separately: assumptions broken deliberately for the checker
-	// self-test, and Byzantine faults (tampered or unsolicited replies).
+	// The server can misbehave in two ways, which the summary counts separately. It can break one of its guarantees on
+	// purpose to test the checkers, or it can send tampered or unsolicited replies (Byzantine faults).
 	faultyServer := r.Summary.FaultyServer > 0 || r.Summary.Faults[fault.Byzantine.String()] > 0
 
 	f := Finding{
@@ -79,8 +80,8 @@ func (f *Finding) addViolations(ids []string) {
 	f.Violations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.Violations, ids))))
 }
 
-// betterExample reports whether f has a better example than g. It prefers a correct server, then an earlier failure,
-// then a lower seed.
+// betterExample reports whether f's example run is a better illustration of the failure than g's. A run in which the
+// server behaved correctly is preferred. Ties go to the run that fails in fewer steps, and then to the lower seed.
 func (f *Finding) betterExample(g *Finding) bool {
 	return cmp.Or(
 		trueFirst(!f.FaultyServer, !g.FaultyServer),
@@ -124,9 +125,9 @@ func (s *Sum) NumFindings() (n int) {
 // Ranked returns findings sorted by importance, starting with the most frequent violation that occurs with a correct
 // server. Findings that no longer reproduce come last.
 //
-// Client-determinism violations rank below other violations regardless of frequency. A bug that leaks state corrupts
-// many later runs, which are all reported as nondeterminism, but only a run that fails in isolation points to the
-// cause.
+// Violations of the "client-determinism" property rank below other violations, however frequent they are, because they
+// are often a side effect. A bug that leaves stale state in a client can break many later runs, and all of those are
+// reported as nondeterminism. A run that fails on its own is a better guide to the bug.
 func Ranked(findings []Finding) []Finding {
 	isDeterminism := func(f Finding) bool { return f.Example.Property == adapter.PropertyDeterminism }
 	return slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {

@@ -55,17 +55,18 @@ func (s *Sum) addViolation(id string, o Occurrences) {
 // ViolationIDs returns the sorted IDs of all violations in s, including known ones.
 func (s *Sum) ViolationIDs() []string { return slices.Sorted(maps.Keys(s.Violations)) }
 
-// Share returns the percentage of seeds in which the given violation occurred, rounded up to a tenth of a percent. s
-// must not be empty.
+// Percentage returns the percentage of seeds in which the given violation occurred, rounded up to a tenth of a percent.
+// The sum must include at least one seed.
 func (s *Sum) Percentage(id string) spec.Percentage {
 	return spec.Percentage((1000*s.Violations[id].Runs + s.Seeds - 1) / s.Seeds)
 }
 
-// TooFrequent reports whether a known violation occurred in at least ten runs and at more than three times its listed
-// rate, which suggests a new bug with the same ID.
+// TooFrequent reports whether a known violation occurs much more often than expected, which suggests a new bug with the
+// same ID. The violation must occur in at least ten runs, and at more than three times the rate listed in c.Known.
 //
-// For merged results, TooFrequent also checks each directory separately, so that merging cannot dilute a failed sweep
-// into a passing report. It checks all builds combined as well, because they may come from the same source.
+// For results merged from several directories, TooFrequent also checks each directory separately, so that low rates
+// elsewhere cannot hide a high rate in one directory. Finally, it checks the total across all builds, because different
+// builds may have been compiled from the same source code.
 func (c *Chunk) TooFrequent(id string) bool {
 	known, stated := c.Known.Percentage(id)
 	exceeds := func(s Sum) bool { return s.Violations[id].Runs >= 10 && s.Percentage(id) > 3*known }
@@ -86,21 +87,23 @@ func (c *Chunk) UnseenKnown() []string {
 
 // acceptedBy reports whether k accepts every violation in every run of f.
 func (f *Finding) acceptedBy(k spec.Known) bool {
-	// Require the finding's own ID to be in f.Violations, which lists only violations detected inside a run. Findings
-	// detected from outside, such as a worker process crash or a mismatch between two runs, are never accepted.
+	// Failures detected outside the simulation, such as a worker process crash or a mismatch between two runs, can
+	// never be accepted as known. Such failures do not appear in f.Violations, so rule them out by checking that the
+	// list contains the finding's own ID.
 	isNew := func(id string) bool { return !k.Accepts(id) }
 	return slices.Contains(f.Violations, f.Example.ID()) && !slices.ContainsFunc(f.Violations, isNew)
 }
 
-// SetKnown makes [Results.Totals] and [Results.Findings] accept exactly the violations in k.
+// SetKnown overrides the list of known violations, which [Results.Totals] and [Results.Findings] do not treat as
+// failures.
 //
-// By default, they accept violations that were known either when a sweep ran or in the latest sweep, so additions to
-// the list apply retroactively. When directories are merged, an addition applies only if every directory's latest sweep
-// lists it.
+// By default, a violation is known if it was listed by the sweep that found it or by the latest sweep. Adding a
+// violation to the list therefore also affects earlier results. When several directories are merged, earlier results
+// are affected only if the latest sweep in every directory lists the violation.
 func (r *Results) SetKnown(k spec.Known) { r.known = &k }
 
-// accepted returns the violations to accept for a sweep whose own known list was sweepKnown. See [Results.SetKnown] for
-// details.
+// accepted returns the violations to treat as known in a sweep's results, given the list of known violations that the
+// sweep ran with. See [Results.SetKnown] for details.
 func (r *Results) accepted(sweepKnown spec.Known) spec.Known {
 	if r.known != nil {
 		return *r.known
@@ -114,8 +117,8 @@ func commonKnown(a, b spec.Known) spec.Known {
 	return spec.KnownOf(slices.DeleteFunc(a.Entries(), notInB)...)
 }
 
-// withoutAccepted returns a copy of t without the findings that have since been accepted as known. Their runs are
-// reclassified as Pass, or as Unknown if checking was cut short.
+// withoutAccepted returns a copy of t that omits findings whose violations were added to the known list after the sweep
+// ran. The affected runs are counted as Pass, or as Unknown if a limit prevented them from being fully checked.
 func (r *Results) withoutAccepted(t Total) *Total {
 	t.Known = r.accepted(t.Known)
 	t.Verdicts = maps.Clone(t.Verdicts)
@@ -130,8 +133,8 @@ func (r *Results) withoutAccepted(t Total) *Total {
 	return &t
 }
 
-// ignoreKnown returns s with Known cleared. The list does not affect traces, so a seed still counts as already run
-// after the list is edited.
+// ignoreKnown returns s with its list of known violations cleared, for use in comparing Specs. The list does not affect
+// what happens in a run, so Specs that differ only in this list describe the same runs.
 func ignoreKnown(s sim.Spec) sim.Spec {
 	s.Known = ""
 	return s

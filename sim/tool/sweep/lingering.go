@@ -7,11 +7,12 @@ import (
 	"ticketing/sim"
 )
 
-// A lingering finding has no replay file, for example because it is caused by state leaking between runs.
+// A lingering finding is one that has no replay file and is carried over to later builds. For example, a failure caused
+// by state leaking between runs has no file, because no single run reproduces it.
 //
-// A new build normally rediscovers earlier findings by replaying their files. A finding without a file would simply
-// vanish, even if the new build were just a recompilation of the same source. It is therefore reported until other
-// builds have run as many seeds as the original sweep, since a leak may take that long to reappear.
+// A new build normally checks earlier findings by replaying their files. A finding without a file cannot be checked
+// this way, and dropping it would let a mere recompilation hide the bug. Instead, the finding is reported until later
+// builds have run as many seeds as the sweep that found it. This gives the failure a fair chance to recur.
 type lingering struct {
 	finding   Finding  // Build is always set
 	spec      sim.Spec // the original sweep's Spec, with Known cleared

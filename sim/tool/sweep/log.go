@@ -99,8 +99,8 @@ func readLog(name string, visit func(entry)) (size int64, err error) {
 	}
 }
 
-// compact rewrites a log, merging each sweep's chunks into one entry. Without compaction, a nightly run of 20 million
-// seeds would add 40 to 70 MB for every later sweep and report to read.
+// compact rewrites a log, merging each sweep's chunks into one entry. Every sweep and report reads the whole log, and
+// without compaction each nightly run of 20 million seeds would add 40 to 70 MB to it.
 func compact(name string) error {
 	var entries []entry
 	_, err := readLog(name, func(e entry) {

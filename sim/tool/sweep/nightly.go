@@ -8,10 +8,10 @@ import (
 	"ticketing/sim"
 )
 
-// This file determines whether a report's directories contain all the results their sweeps were meant to produce.
+// This file checks whether results are complete, that is, whether every planned shard and seed actually ran.
 //
-// Sweeps are grouped by nightly run ID rather than by time or build. Timestamps do not show which sweeps belong
-// together, and different builds may come from the same source.
+// The shards of a nightly run are matched up by their nightly run ID. Timestamps would not reliably show which shards
+// belong together. Neither would build hashes, because compiling the same source code can produce different builds.
 
 // An attempt is one sweep logged in a directory. Its plan is zero if the sweep ended before logging a plan.
 type attempt struct {
@@ -55,9 +55,11 @@ func (r *Results) HasNightlyID(name string) bool {
 // Totals and findings always cover all nightly runs.
 func (r *Results) SetNightlyID(name string) { r.nightlyIDs = []string{name} }
 
-// latestNightlyIDs returns the latest nightly run ID in each log. It omits an ID if another log shows a newer run after it,
-// which means that the first log's directory missed the newer run or was retired. The result always includes "", which
-// represents sweeps without an ID.
+// latestNightlyIDs returns the IDs of the most recent nightly runs, taking the last ID from each log.
+//
+// A log can be out of date if its directory missed a run or is no longer used. For example, if one log ends with run A
+// and another contains A followed by B, then A is omitted. The result always includes "", which stands for sweeps
+// without an ID.
 func latestNightlyIDs(logs []*Results) []string {
 	var last, followed []string
 	for _, log := range logs {
@@ -144,9 +146,11 @@ func (r *Results) hasAllSeeds(p *Plan) bool {
 	return len(notRun) == 0
 }
 
-// Unfinished returns the sorted directories whose log has no plan or whose sweep stopped early, is still running or ran
-// no seeds. An unfinished sweep is ignored if all of its seeds have results, or if another sweep completed the same
-// shard of the same nightly run.
+// Unfinished returns the directories that contain an unfinished sweep, in sorted order. A sweep is unfinished if it is
+// still running, stopped early, ran no seeds or never logged its plan.
+//
+// An unfinished sweep is ignored if all of its seeds have results anyway, or if another sweep completed the same shard
+// of the same nightly run.
 func (r *Results) Unfinished() (dirs []string) {
 	for _, a := range r.attempts {
 		completesShard := func(other attempt) bool {
@@ -163,8 +167,9 @@ func (r *Results) Unfinished() (dirs []string) {
 	return slices.Compact(dirs) // Already sorted by ReadResults.
 }
 
-// Stale returns the sorted directories that contain a failing replay file but were not swept in the selected nightly
-// run. Their failures are reported even after the bug is fixed, until a sweep in that directory replays the file.
+// Stale returns the directories whose failures may be out of date, in sorted order. These directories contain a failing
+// replay file but were not used by the selected nightly run. The failure is reported until another sweep runs in that
+// directory, even if the bug has been fixed.
 func (r *Results) Stale() (dirs []string) {
 	for _, f := range r.Findings() {
 		dir := filepath.Dir(f.ReplayFile)
@@ -176,8 +181,8 @@ func (r *Results) Stale() (dirs []string) {
 	return slices.Compact(slices.Sorted(slices.Values(dirs)))
 }
 
-// Began returns the latest sweep's start time, according to the machine that ran it, or the zero time if there are no
-// sweeps.
+// Began returns the time at which the latest sweep started, according to the clock of the machine that ran it. If there
+// are no sweeps, Began returns the zero time.
 func (r *Results) Began() (latest time.Time) {
 	for _, a := range r.attempts {
 		if a.began.After(latest) {

@@ -25,9 +25,9 @@ const (
 	FailsDifferently ReplayState = "fails differently"
 	// Passes means that a run recorded as passing still passes, as do any fuzzed runs.
 	Passes ReplayState = "passes"
-	// NotReproduced means that a run recorded as failing now passes and no fuzzed run violates the same property.
-	// Either the bug is fixed or these runs no longer trigger it. Fuzzed runs may still have failed in other ways; see
-	// [Replayed.Others].
+	// NotReproduced means that a run recorded as failing now passes, and that no random variation of it (fuzzed run)
+	// violates the same property. The bug may be fixed, or these runs may simply no longer trigger it. Any unrelated
+	// failures in the fuzzed runs are listed in [Replayed.Others].
 	NotReproduced ReplayState = "no longer reproduces"
 	// Unreadable means that the file cannot be loaded, or is for another client.
 	Unreadable ReplayState = "unreadable"
@@ -51,8 +51,8 @@ type Replayed struct {
 	State ReplayState `json:"state"`
 	Why   string      `json:"why,omitempty"` // explains State when it is not evident from Result
 
-	// Recording is the run that caused the file to fail. If there is none, it is Others[0] or, if Others is empty, the
-	// file's own run.
+	// Recording is the most relevant run. If State is a failure, it is the run that failed. Otherwise it is the first
+	// entry in Others, if any, or else the passing replay of the file.
 	Recording
 	// Others lists unrelated failures found during the replay, one run per failure ID.
 	Others []Recording `json:"others,omitempty"`
@@ -89,13 +89,14 @@ type Recording struct {
 // After a change to the client or simulator, the run may diverge from the recording by requesting a draw other than the
 // next one in the file. It then continues with the best-matching recorded draws (see [choice.Replay]).
 //
-// If a recorded failure now passes, the bug is not necessarily fixed: an unrelated change may have steered the run
-// around it. Replay therefore follows up with a bounded, deterministic series of fuzzed runs. Each keeps f's scenario
-// and some or all of the draws before the divergence, and randomizes the rest. If f records preemptions, every second
-// run targets the same preemption points. The file fails if a fuzzed run violates the recorded property; other failures
-// are listed in [Replayed.Others].
+// If a run that was recorded as failing now passes, the bug is not necessarily fixed: an unrelated change may have
+// caused the run to miss it. Replay therefore tries a bounded, deterministic series of variations, called fuzzed runs.
+// Each fuzzed run reuses f's scenario and some or all of the draws before the divergence, then continues at random. If
+// f records preemptions, half of the fuzzed runs preempt the client at the same code locations. The test fails if a
+// fuzzed run violates the recorded property. Other failures are listed in [Replayed.Others].
 //
-// A file that records a passing run is fuzzed only if it diverges, and fails if a fuzzed run violates any property.
+// If f records a passing run, it is fuzzed only when the replay diverges. In that case, the test fails if a fuzzed run
+// violates any property.
 func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	_, err := s.runner.Spec(f.Spec)
 	if !s.CanRun(f.Spec) {
@@ -139,10 +140,12 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	return r
 }
 
-// ReplayAccepting is like [Session.Replay], but uses known in place of the known violations recorded in f. State still
-// reports whether the file's own failure reproduces, even if known accepts it.
+// ReplayAccepting is like [Session.Replay], but uses the given list of known violations instead of the list stored in
+// f. The State field of the result always shows whether the recorded failure recurs, even if that failure is on the
+// list.
 func (s *Session) ReplayAccepting(known spec.Known, f *replay.File, repeat bool) Replayed {
-	// A run stops at its first unaccepted violation, so reaching the recorded failure may require both lists.
+	// A run stops at the first violation that is not listed as known. Combine both lists, so that an earlier violation
+	// does not stop the run before it reaches the recorded failure.
 	_, unrelated := known.Split([]string{f.ID()})
 	file := *f
 	file.Known = f.Known.Union(unrelated)
@@ -151,7 +154,8 @@ func (s *Session) ReplayAccepting(known spec.Known, f *replay.File, repeat bool)
 		return r
 	}
 
-	// Look for failures that only the file's list accepts, or that follow the file's own failure.
+	// Replay again with only the caller's list. This finds violations that the file's list suppressed, and violations
+	// that occur after the recorded failure.
 	file.Known = known
 	exact := s.Replay(&file, repeat)
 	if exact.State.Fails() {
@@ -177,8 +181,9 @@ type search struct {
 	file     *replay.File
 	stepsMax int64 // step limit per run
 
-	// kept holds the draws that the replayed run made before it diverged. Fuzzed runs start with a prefix of them. It
-	// always includes all the scenario draws, which come first and determine the configuration and fault rates.
+	// kept holds the draws that the replay made before it diverged from the recording. Each fuzzed run reuses some
+	// prefix of these draws. The first draws in a run choose its configuration and fault rates, and those are always
+	// kept.
 	kept []choice.Draw
 
 	runs    int   // number of runs so far
@@ -192,8 +197,8 @@ type search struct {
 func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *search {
 	kept := own.File.Draws
 	if f.Seeded {
-		// A seed-only file records no draws, and the seed may produce a different run on this build. Keep just the
-		// scenario draws, which are the least likely to have changed.
+		// The file contains only a seed, which may produce a different run on this build. Reuse only the initial draws,
+		// which choose the scenario's settings and are the least likely to have changed.
 		start, _, _ := replay.Record(s, f.Seed, sim.Config{Spec: f.Spec, StepsMax: 1}) // The Spec is valid.
 		kept = start.Draws[:choice.ScenarioDraws(start.Draws)]
 	} else if d, ok := errors.AsType[*choice.Divergence](diverged); ok {
@@ -208,8 +213,8 @@ func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *sear
 	return &search{session: s, file: f, kept: kept, stepsMax: 2*steps + fuzzedStepsMargin}
 }
 
-// run performs fuzzed runs until one causes the file to fail, and returns that outcome. It returns nil if the budget
-// runs out first.
+// run performs fuzzed runs until it finds a failure relevant to the replay file (see failsFile), and returns that
+// failure. It returns nil if the budget runs out first.
 func (x *search) run() (failure *Replayed) {
 	for x.hasBudget() {
 		x.runs++
@@ -228,8 +233,9 @@ func (x *search) run() (failure *Replayed) {
 		case x.failsFile(&res):
 			run := x.record(res, c.Source)
 			failure = x.failure(run)
-			// A run steered to preemption points may not be reproducible from its draws alone. In that case, keep
-			// looking for a better example.
+			// A Locator forces preemptions at specific code locations, but a replay uses only the recorded draws and
+			// may not fail the same way. If the recording does not reproduce the failure, keep looking for one that
+			// does.
 			if _, steered := c.Source.(*cluster.Locator); !steered || run.File.Expects(res) {
 				return failure
 			}
@@ -260,8 +266,8 @@ func (x *search) hasBudget() bool {
 		return false
 	}
 
-	// Budgets are scaled down for slow clients, which would leave a driver with only about five runs. Use the unscaled
-	// budget for the first fuzzedRunsMin runs.
+	// Slow clients get a smaller step budget. For a driver, that budget would allow only about five runs, which is too
+	// few. Apply the full budget until fuzzedRunsMin runs are done, and the reduced budget after that.
 	coreBudget := x.session.shrinkSteps() / fuzzedDivisor
 	if x.runs < fuzzedRunsMin {
 		return x.steps < int64(coreBudget)
@@ -271,15 +277,19 @@ func (x *search) hasBudget() bool {
 
 // fuzzedRun returns the seed and Config for a fuzzed run. Runs are numbered from 1.
 //
-// Runs rotate between keeping all of x.kept, a prefix of it, and only the scenario. The shorter prefixes are needed
-// because divergence is detected late, only when a draw's label differs from the recorded label. Many draws share a
-// label, so by then the client may have been behaving differently for some time and the bug may be out of reach.
+// Each run reuses some of the draws in x.kept and then continues at random. Successive runs reuse all of the draws, a
+// random prefix, or only the draws that choose the scenario.
+//
+// Shorter prefixes help because the end of x.kept may already differ from the original run. A replay notices a
+// divergence only when a draw has an unexpected label, and many draws share a label. By that point, the run may have
+// missed its chance to trigger the bug.
 func (x *search) fuzzedRun(number int) (seed uint64, c sim.Config) {
 	c = sim.Config{Spec: x.file.Spec, StepsMax: x.stepsMax, FailFast: true, NewClients: true}
 	c.Repeat = property.NeedsRepeat(x.file.Property)
 
-	// The file's seed may select a different scenario on this build, so every third run tries another seed. If runs may
-	// be too long to record, always use a seed, since nothing else could reproduce them.
+	// If the file contains only a seed, that seed may no longer generate the scenario settings that failed, so try a
+	// different seed on every third run. If the runs may be too long to record, do so on every run, because a failure
+	// could then be saved only as a seed.
 	if x.file.Seeded && (number%3 == 0 || x.stepsMax > recordableSteps) {
 		return x.file.Seed + uint64(number), c
 	}
@@ -306,15 +316,17 @@ func (x *search) fuzzedRun(number int) (seed uint64, c sim.Config) {
 	return x.file.Seed, c
 }
 
-// targetsMax limits fuzzed runs to targeting the last few preemptions in a file. The preemption that triggers a race
-// usually occurs shortly before the failure.
+// targetsMax is the number of recorded preemptions that fuzzed runs focus on, counting back from the end of the file.
+// The last few are the most promising, because the preemption that triggers a race usually occurs shortly before the
+// failure.
 const targetsMax = 4
 
-// preemptionSource resets branch and wraps it in a source that preempts the guest at the same code locations as the
-// recorded run.
+// preemptionSource returns a source that preempts the guest at the same code locations as in the recorded run. It
+// resets the given Branch and uses it as the underlying source.
 //
-// Runs 0 and 1 keep all of the file's draws. Later runs keep a prefix, then preempt every subsequent step at one of the
-// last recorded preemption points. Odd-numbered runs match a preemption point regardless of the calling function.
+// The run number selects a strategy. Runs 0 and 1 replay all of the file's draws. Later runs replay only a prefix. They
+// then pick one of the last few recorded locations and preempt the guest in every step that reaches it. Odd-numbered
+// runs ignore the calling function when matching locations, in case that function was renamed.
 func (x *search) preemptionSource(branch *choice.Branch, number int) *cluster.Locator {
 	draws, preemptions := x.file.Draws, x.file.Preemptions
 	l := &cluster.Locator{Recorder: choice.Recorder{Source: branch}, Follow: preemptions, AnyCaller: number%2 == 1}

@@ -36,11 +36,11 @@ type Total struct {
 	superseded bool   // the directory's latest sweep used a different build
 }
 
-// merge adds sum, which covers the given seeds, to t. It skips the sum if t already contains all of its seeds and
-// failures.
+// merge adds the results for the given seeds to t, unless t already contains all of those seeds and their failures.
 //
-// A sum cannot be split by seed, and dropping one that partially overlaps t would lose failures. It is therefore added
-// in full, and the overlapping seeds are counted twice in every statistic so that the numbers stay consistent.
+// If only some of the seeds are already in t, the whole sum is still added, because a sum cannot be split by seed and
+// dropping it would lose failures. The overlapping seeds are then counted twice. This applies to every statistic, so
+// the statistics remain consistent with each other.
 func (t *Total) merge(sum *Sum, seeds Ranges) {
 	overlap := t.done.common(seeds)
 	t.Repeated.add(overlap...)
@@ -60,8 +60,8 @@ func (t *Total) merge(sum *Sum, seeds Ranges) {
 type Results struct {
 	totals []*Total // one for each Spec and build
 
-	// current is the latest sweep's plan. In merged results it comes from the first directory, with Known reduced to
-	// the entries common to every directory's latest plan.
+	// current is the plan of the latest sweep. When several directories are merged, it is the first directory's latest
+	// plan, except that current.Known lists only the violations that are known in every directory.
 	current Plan
 
 	replayed []Finding   // replay outcomes from each directory's latest sweep
@@ -76,11 +76,11 @@ type Results struct {
 	ranOnAnyBuild map[sim.Spec]Ranges // seeds found in any log, keyed by Spec with Known cleared
 }
 
-// ReadResults reads and merges the logs in dirs, without locking them. It returns one Results for each client, with the
-// core first, or an error if a log is missing or damaged.
+// ReadResults reads and merges the logs in dirs, without locking the directories. It returns one Results for each
+// client that was tested, starting with this module's client core. It returns an error if a log is missing or damaged.
 //
-// Each directory contributes the results for the build its latest sweep used. Different builds are reported separately,
-// each with its own findings, and are never summed.
+// Only the most recently used build in each directory is included. If the directories used different builds, each build
+// gets its own totals and findings.
 //
 // The directories' seeds may overlap arbitrarily. The totals include every seed, finding and violation from every
 // directory and do not depend on the order of dirs.
@@ -182,8 +182,8 @@ func (r *Results) addPlan(dir string, p *Plan, at time.Time) {
 
 // completeSweep records that the current sweep ran out of seeds or time.
 func (r *Results) completeSweep() {
-	// A sweep that timed out before its first seed tested nothing and is not complete. r.attempts can be empty if the
-	// plan's line was deleted from the log.
+	// If the time limit expired before any seed ran, the sweep tested nothing, so do not mark it as complete. The
+	// length check guards against a log from which the plan entry was deleted.
 	if len(r.attempts) > 0 && r.Total(&r.current).Seeds > 0 {
 		r.attempts[len(r.attempts)-1].complete = true
 	}
@@ -251,9 +251,11 @@ func (r *Results) Totals() (totals []*Total) {
 	return totals
 }
 
-// showsEmpty reports whether to include a total with no seeds, which fails the report because nothing ran. The total is
-// omitted if its sweep is no longer required, or if another build ran seeds for the same Spec (a shard may simply have
-// been assigned none).
+// showsEmpty reports whether t, a total with no seeds, should appear in the report. An empty total makes the report
+// fail with "nothing ran", so it is hidden in two harmless cases:
+//
+//   - Its sweep no longer needs to finish; see isRequired.
+//   - Another build ran seeds for the same Spec. The empty total may then belong to a shard that had no seeds to run.
 func (r *Results) showsEmpty(t *Total) bool {
 	needsSeeds := func(a attempt) bool { return r.isRequired(a) && a.plan.Build == t.Build && a.plan.Spec == t.Spec }
 	hasSeeds := func(other *Total) bool { return other.Spec == t.Spec && other.Seeds > 0 }
@@ -266,7 +268,8 @@ func (r *Results) hasSeveralBuilds() bool {
 }
 
 // fileStillFails reports whether a replay file can still be used to reproduce its finding. It returns false if the file
-// was deleted or if a later sweep replayed it without a failure, for example because it was edited or corrupted.
+// was deleted, or if the file did not fail when a later sweep replayed it. The latter can happen if the file was edited
+// or corrupted.
 func (r *Results) fileStillFails(path string) bool {
 	replayedWithoutFailure := func(f Finding) bool { return f.ReplayFile == path && !f.Fails() }
 	return exists(path) && !slices.ContainsFunc(r.replayed, replayedWithoutFailure)

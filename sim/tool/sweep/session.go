@@ -40,14 +40,14 @@ const (
 	defaultShrinkSteps = 3_000_000
 )
 
-// Isolate returns a copy of a that makes sweeps and sessions run all client code in worker processes. If the client
-// hangs, overflows its stack, runs out of memory or exits, they survive and report a violation. Sandboxed clients do
-// not need worker processes and are unaffected.
+// Isolate returns a copy of the adapter that runs all client code in worker processes. If the client hangs, overflows
+// its stack, runs out of memory or exits, only the worker dies, and the sweep or session reports a violation. Sandboxed
+// clients do not need worker processes and are unaffected.
 //
-// Worker processes re-execute the current program with args, and exit when the parent does. In a worker process, the
-// first call to Isolate never returns; it serves the parent's jobs using that call's adapter. Call Isolate early in
-// main, with the client the workers should run. The parent may later isolate any number of Sandboxed clients, since
-// their runs are never sent to a worker process.
+// A worker process re-executes the current program with the given arguments and exits when its parent does. In the
+// worker, the first call to Isolate never returns. Instead, it runs the parent's jobs with the adapter it was given.
+// Programs should therefore call Isolate early in main, passing the client that the workers should run. Further calls
+// are safe for sandboxed clients, since those never run in a worker process.
 func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
 	worker.ServeIfWorker(a, cmp.Or(a.StepCPU, defaultStepCPU))
 	go worker.Identity() // Hash the executable now, before a rebuild can replace it.
@@ -60,9 +60,11 @@ func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
 // environment variable TICKETING_DEBUGGER to 1 or 0 to override the detection.
 func Debugged() bool { return worker.Debugged() }
 
-// Debuggable undoes [Isolate] if this process is [Debugged], so that simulations run in-process and hit breakpoints.
-// Otherwise it returns a unchanged. In-process runs have no watchdog, so pausing does not count as a hang, but a client
-// crash takes down the whole process.
+// Debuggable undoes [Isolate] if a debugger is attached (see [Debugged]), so that simulations run in this process and
+// hit breakpoints. Without a debugger, it returns the adapter unchanged.
+//
+// In-process runs have no watchdog, so stopping at a breakpoint does not count as a hang. However, a client crash
+// terminates the whole process.
 func Debuggable(a *adapter.Adapter) *adapter.Adapter {
 	if !Debugged() {
 		return a
@@ -72,8 +74,8 @@ func Debuggable(a *adapter.Adapter) *adapter.Adapter {
 	return &here
 }
 
-// A Session runs, replays and shrinks single simulations. Unlike a [sim.Runner], it turns panics and crashes into
-// results, so that their seeds are not lost. A Session is not safe for concurrent use.
+// A Session runs, replays and shrinks individual simulations. Unlike a [sim.Runner], it reports a panic or crash as a
+// failing result, so the caller learns which seed caused it. A Session is not safe for concurrent use.
 type Session struct {
 	// Progress, if not nil, is called periodically by Shrink with the number of steps used and the step budget.
 	Progress func(done, total uint64)
@@ -98,17 +100,18 @@ func (s *Session) slowdown() int { return max(1, s.runner.Adapter.Cost) }
 // shrinkSteps returns the step budget for one Shrink call, before scaling for the client's speed.
 func (s *Session) shrinkSteps() int { return cmp.Or(s.runner.Adapter.ShrinkSteps, defaultShrinkSteps) }
 
-// budget scales down a step budget chosen for the core, so that a search takes about the same time with the session's
-// client. It divides by only a quarter of the slowdown because searches on the core spend most of their time setting up
-// runs.
+// budget reduces a step budget for a slow client, so that shrinking or fuzzing takes about as long as it does with the
+// client core. Dividing by the client's full slowdown would overcorrect, because with the core most of the time goes to
+// preparing runs rather than executing steps. The divisor is therefore a quarter of the slowdown.
 func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.slowdown()/4)) }
 
 // Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid. Panics, crashes and
 // untestable clients are reported as failing results.
 //
-// If the client comes from [Isolate], the simulation runs in a worker process, and c.Source must be nil or supported by
-// choice.TakeSnapshot. Calls to c.Source and the callbacks are relayed with some delay. If the run crashes or hangs,
-// they cover everything up to that point and [sim.Result.Crashed] reports true.
+// If the adapter comes from [Isolate], the simulation runs in a worker process, and c.Source must be nil or a type that
+// choice.TakeSnapshot supports. c.Source and the callbacks in c are still called in this process, but the calls lag
+// behind the simulation. If the run crashes or hangs, all calls up to that point are delivered, and
+// [sim.Result.Crashed] reports true.
 func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) { return s.runner.Run(seed, c) }
 
 // Showing returns a runner for displaying a run to the user. It behaves like [Session.Run], with two differences:
@@ -133,8 +136,9 @@ func (s showing) Run(seed uint64, c sim.Config) (sim.Result, error) {
 	return s.runner.Show(seed, c, s.onPrint)
 }
 
-// HidesRuns reports whether repeating a run with [Session.Showing] would reveal more. It is true if s uses a worker
-// process and either the worker printed something or this process is [Debugged].
+// HidesRuns reports whether the user may have missed something because simulations ran in a worker process. This is the
+// case if the worker printed output, which is normally discarded, or if a debugger is attached, since breakpoints do
+// not apply to the worker. [Session.Showing] avoids both problems.
 func (s *Session) HidesRuns() bool { return s.runner.HidesRuns() }
 
 // Explore model-checks the session's client on a scope, a configuration small enough to search exhaustively. The
@@ -146,8 +150,9 @@ func (s *Session) Explore(scope sim.Spec, o explore.Options) (explore.Report, er
 	return s.runner.Explore(scope, o)
 }
 
-// Build returns a hash identifying the simulator and client code. It covers this executable and, for a guest or driver,
-// the client's code and runtime. Any code change alters the hash, and so may compiling the same source differently.
+// Build returns a hash that identifies the simulator and client code. The hash covers this executable. For a guest or
+// driver, it also covers the client's code and runtime. Any code change alters the hash, and even two builds of the
+// same source may have different hashes.
 func (s *Session) Build() sim.Hash {
 	return sim.Hash(cmp.Or(worker.ExecutableHash(), unknownExecutable) ^ s.runner.Adapter.Build)
 }

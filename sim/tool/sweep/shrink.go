@@ -23,8 +23,8 @@ const (
 	CandidateCrashed ShrinkEnd = "candidate crashed" // a candidate run crashed or hung the worker process
 )
 
-// Note returns a one-sentence explanation of e for ticketsim users, or "" if shrinking ran to completion. effort is the
-// [Session.ShrinkEffort] that was used.
+// Note returns a one-sentence message that tells ticketsim users why shrinking stopped early, or "" if it ran to
+// completion. The argument is the [Session.ShrinkEffort] that was used.
 func (e ShrinkEnd) Note(effort int) string {
 	switch e {
 	case OutOfBudget:
@@ -40,7 +40,7 @@ func (e ShrinkEnd) Note(effort int) string {
 
 // Shrink searches for a simpler run that fails the same way as f. It minimizes the number of fault kinds first, then
 // the number of steps. The result is never longer than f and never introduces a new kind of fault. If ctx is done or
-// the step budget runs out, Shrink returns the best run so far.
+// the step budget runs out, Shrink returns the simplest failing run found so far.
 //
 // Only reproducible violations of a client property or server assumption can be shrunk. For anything else, including
 // crashes, hangs and seed-only files, Shrink returns f and an error.

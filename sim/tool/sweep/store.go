@@ -30,9 +30,11 @@ const (
 // guaranteed on Windows, where log compaction is not atomic.
 //
 // Replay files act as regression tests, like the corpus of go test -fuzz. Every sweep starts by replaying them, and a
-// finding keeps failing until its file passes; see [Session.Replay]. A Store never removes a file or modifies one that
-// contains recorded draws. Seed-only files are provisional: the Store overwrites them when it finds a better example,
-// and finally with the shrunk run.
+// finding counts as a failure until its file passes; see [Session.Replay].
+//
+// A new replay file contains only a seed, which the Store replaces whenever it finds a simpler example. At the end of
+// the sweep, the Store shrinks the run and saves its draws in the file. After that, the file is never modified. A Store
+// never removes replay files.
 //
 // To run a sweep with a Store:
 //
@@ -68,8 +70,8 @@ type logFile interface {
 }
 
 // OpenStore opens and locks dir, creating it if necessary. If another process holds the lock, the error identifies that
-// process. The Store uses adapter a (nil for the core) to record and replay findings, and calls comment to annotate
-// their files.
+// process. The Store uses the adapter to record and replay findings; nil selects this module's client core. The comment
+// function generates the comment at the top of each replay file.
 func OpenStore(dir string, a *adapter.Adapter, comment CommentFunc) (*Store, error) {
 	s := &Store{
 		dir:     dir,
@@ -149,8 +151,9 @@ func (s *Store) openLog() (err error) {
 	return err
 }
 
-// Begin logs p, replays the files in the directory, and returns the seeds the sweep should skip. These are the seeds
-// already run with p's Spec on this build or, if newSeeds is set, on any build.
+// Begin starts a sweep. It replays the files in the directory, logs the plan, and returns the seeds that the sweep
+// should skip because they already ran with the same Spec on this build. If newSeeds is true, seeds that ran on other
+// builds are skipped too.
 //
 // Each directory tracks a single client. Begin returns an error if the directory holds another client's results.
 func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
@@ -158,8 +161,8 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 		return nil, fmt.Errorf("%s holds results for client %q; use another directory", s.dir, last.ClientName())
 	}
 
-	// Replay the files before logging the plan. Logging it discards replay outcomes from the previous sweep, and
-	// producing the new ones can take a long time.
+	// Replay the files before logging the plan. A new plan discards replay outcomes from the previous sweep, and
+	// replaying can be slow, so the opposite order would leave those outcomes missing for a long time.
 	entries := []entry{{Plan: &p, At: time.Now().UTC()}}
 	replayed, err := s.runFiles(&p)
 	if err != nil {
@@ -210,11 +213,11 @@ func (s *Store) AddChunk(c *Chunk) (err error) {
 	return s.saveBetterSeeds(c)
 }
 
-// saveBetterSeeds updates the replay file of every finding whose best example so far comes from c. The chunk must
+// saveBetterSeeds updates a finding's replay file if chunk c contains a simpler example of that finding. The chunk must
 // already be logged.
 //
-// A report describes a finding's best example and links to its file, but the file initially holds the first example
-// found. Updating it here keeps the two consistent even if the sweep is killed before End.
+// A report describes the simplest example of each finding and links to the replay file, so the file should contain the
+// same run. [Store.End] also updates the file, but the sweep may be killed before then.
 func (s *Store) saveBetterSeeds(c *Chunk) (err error) {
 	for _, best := range s.totalOf(c).Findings {
 		isBest := func(f Finding) bool { return f.ID == best.ID && f.Example.Seed == best.Example.Seed }
@@ -225,13 +228,13 @@ func (s *Store) saveBetterSeeds(c *Chunk) (err error) {
 	return err
 }
 
-// MarkComplete logs that the sweep ended normally, by running out of seeds or time. Until it is called,
-// [Results.Unfinished] includes the sweep.
+// MarkComplete records in the log that the sweep ended normally, because it ran all its seeds or reached its time
+// limit. Until then, [Results.Unfinished] reports the sweep as unfinished.
 func (s *Store) MarkComplete() error { return s.append(entry{Complete: true}) }
 
-// End finishes a sweep. For each finding with a seed-only file, it shrinks the example and saves the result to the
-// file, using at most workers goroutines. If ctx is cancelled, the remaining files stay seed-only until a later sweep
-// with the same findings shrinks them.
+// End finishes a sweep by shrinking its findings. Each replay file that contains only a seed is replaced with a shrunk
+// run. The workers argument limits how many findings are shrunk concurrently. If ctx is cancelled, the remaining files
+// are left for a later sweep with the same findings to shrink.
 func (s *Store) End(ctx context.Context, workers int) error {
 	var g errgroup.Group
 	g.SetLimit(max(1, workers))

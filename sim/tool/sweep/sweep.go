@@ -42,8 +42,8 @@ const (
 // usualOps is roughly the average number of lock operations per run when Spec.Ops is unset.
 const usualOps = 128
 
-// crashesMax is the number of crashes or hangs after which a sweep gives up. It is low because each one can take
-// seconds. The same limit applies to fuzzed runs in [Session.Replay].
+// crashesMax is the number of crashes or hangs after which a sweep gives up. The limit is low because each crash or
+// hang can take seconds to detect. It also applies to the fuzzed runs in [Session.Replay].
 const crashesMax = 5
 
 // Options configure a sweep. Seeds and Workers are required.
@@ -56,13 +56,13 @@ type Options struct {
 	FindingsMax int              // stop at this many findings, excluding Unknown verdicts; 0 means no limit
 	Adapter     *adapter.Adapter // the client; nil means the core
 
-	// UntilFailure stops the sweep at the first failing run, regardless of its verdict. With a single worker, the sweep
-	// stops exactly at the lowest failing seed.
+	// UntilFailure stops the sweep as soon as a run fails for any reason. With a single worker, seeds run in order, so
+	// the sweep stops at the lowest failing seed.
 	UntilFailure bool
 
-	// Chunk, if not nil, is called with each completed chunk, and with any partial chunks when the sweep ends. It is
-	// never called concurrently. If it returns an error, the sweep stops without calling it again, but the result still
-	// includes every seed that ran.
+	// Chunk, if not nil, is called with each completed chunk, and with any partial chunks when the sweep ends. Calls
+	// are never concurrent. If a call returns an error, the sweep stops and makes no further calls. The sum returned by
+	// Run still includes every seed that ran.
 	Chunk func(*Chunk) error
 
 	// Progress, if not nil, is called with the running total after each batch. It must not modify or retain total. It
@@ -120,9 +120,9 @@ func Run(ctx context.Context, o Options) (*Chunk, error) {
 	return &s.total, cmp.Or(s.commitErr, stopped)
 }
 
-// seedsPerBatch returns the batch size, given the client's slowdown relative to the core and the number of operations
-// per run. Slow clients and long runs use smaller batches because an interrupted sweep must wait for the batches in
-// progress.
+// seedsPerBatch returns the batch size, given how many times slower the client is than the core and how many operations
+// each run performs. An interrupted sweep must wait for the batches in progress, so slow clients and long runs get
+// smaller batches to keep that wait short.
 func seedsPerBatch(slowdown, ops int) uint64 {
 	timesLonger := max(1, ops/usualOps)
 	return uint64(max(1, batchSeeds/slowdown/timesLonger))
@@ -273,13 +273,14 @@ func (s *scheduler) nextTask() *task {
 	return nil
 }
 
-// chunkSeeds returns the size of the chunk at the given seed offset within the sweep. The size starts at one seed and
-// doubles after every few chunks per shard, so that sweeps of any length spread evenly across shards and checkpoint
-// early.
+// chunkSeeds returns the number of seeds in the chunk at the given offset from the start of the sweep.
 //
-// Each shard gets 16 chunks of 1 seed, then 8 of 2 seeds, 8 of 4 seeds and so on, up to chunkBatches batches. The size
-// always doubles at a multiple of the new size, so offset%size is the position within a chunk, and offset/size numbers
-// chunks of the same size consecutively.
+// Chunks start small, so that even a short sweep is spread evenly across shards and saves its progress early. Each
+// shard gets 16 chunks of 1 seed, then 8 chunks of 2 seeds, 8 chunks of 4 seeds, and so on. The maximum size is
+// chunkBatches full batches.
+//
+// Chunks are aligned to their size. Callers can therefore use offset%size as the position within a chunk, and
+// offset/size as a sequence number among chunks of that size.
 func (s *scheduler) chunkSeeds(offset uint64) uint64 {
 	seedsPerShard := offset / max(1, s.Shard.Count)
 	size := floorPowerOfTwo(max(1, seedsPerShard/chunksPerSize))
@@ -289,8 +290,9 @@ func (s *scheduler) chunkSeeds(offset uint64) uint64 {
 // floorPowerOfTwo returns the largest power of two that is at most n, which must be positive.
 func floorPowerOfTwo(n uint64) uint64 { return 1 << (bits.Len64(n) - 1) }
 
-// recordBatch adds the sum of a batch starting at seed first to t and reports progress. If the batch completes t,
-// recordBatch removes t from s.tasks and returns true, and the caller must commit the task's chunk.
+// recordBatch adds a batch's results to task t and reports progress. The batch is identified by its first seed. If the
+// task is now complete, recordBatch removes it from s.tasks and returns true. The caller must then commit the task's
+// chunk.
 func (s *scheduler) recordBatch(t *task, first uint64, sum Sum) (complete bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

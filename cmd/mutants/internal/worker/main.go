@@ -1,9 +1,9 @@
-// Command worker sweeps a range of seeds until one fails, or model-checks a scope. The mutants command builds it with
-// the mutants compiled in and runs it as a child process.
+// Command worker tests one mutant, either by simulating seeds until one fails or by running the model checker. The
+// mutants command builds the worker with the mutants compiled in and runs it as a child process.
 //
-// It takes a JSON-encoded [job.Job] as its argument, prints a JSON-encoded [job.Kill], and exits with status 0. Status
-// 1 means that it could not run the job. Any other status indicates a crash that cannot be attributed to one seed,
-// because it happened before the first seed or depends on earlier seeds.
+// The worker takes a JSON-encoded [job.Job] as its argument, prints a JSON-encoded [job.Kill], and exits with status 0.
+// If it cannot run the job, it exits with status 1. Any other status indicates a crash that no single seed reproduces:
+// the crash either happened during startup or depended on state left by earlier seeds.
 package main
 
 import (

@@ -1,4 +1,5 @@
-// Package cache stores compiled code for reuse by later commands, in the ticketing subdirectory of [os.UserCacheDir].
+// Package cache stores compiled code for reuse by later commands. The cache lives in the "ticketing" subdirectory of
+// [os.UserCacheDir].
 //
 // The cache is only an optimization. Each entry is a directory with a checksum of its files. A corrupt entry, such as
 // one left by a process that was killed mid-write, is emptied before use.
@@ -30,12 +31,12 @@ func Key(data []byte) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// Use locks a cache entry and calls use with its directory, which use may read and write. The directory is either empty
-// or exactly as the last successful call left it. Other processes that need the same entry block until Use returns.
-// kind is a slash-separated path that groups related entries.
+// Use locks a cache entry and passes its directory to the callback, which may read and write files there. The directory
+// is either empty or exactly as the last successful call left it. Other processes that need the same entry block until
+// Use returns. The kind argument is a slash-separated path that groups related entries.
 //
-// Use returns an error if use fails or the cache is unavailable. The caller can then fall back to working without a
-// cache.
+// Use returns an error if the callback fails or the cache is unavailable. The caller can then fall back to working
+// without a cache.
 func Use(ctx context.Context, kind string, key uint64, use func(dir string) error) error {
 	entry, err := create(kind, key)
 	if err != nil {
@@ -64,8 +65,8 @@ func Use(ctx context.Context, kind string, key uint64, use func(dir string) erro
 	return nil
 }
 
-// File calls build to create or update a file in the entry for kind and key, and returns the file's contents. On
-// failure it retries once in a temporary directory, in case the cache is missing, full or read-only.
+// File returns the contents of a cached file, after calling build to create or update it. If that fails, File retries
+// once in a temporary directory, in case the cache is missing, full or read-only.
 func File(ctx context.Context, kind string, key uint64, build func(file string) error) (data []byte, err error) {
 	buildIn := func(dir string) (err error) {
 		file := filepath.Join(dir, "output")

@@ -18,8 +18,7 @@ const (
 	runesMax = 500 // maximum line length
 	keptMax  = 400 // maximum lines in a Log; more than the 208 a single step can add
 
-	// stepSpan is the number of lines a Log keeps from each end of a step's output and from the start of a crash
-	// report.
+	// stepSpan is the length in lines of each excerpt that a Log keeps when a step prints too much; see [Log.Add].
 	stepSpan    = 50
 	contextSpan = 4  // lines of context kept before a crash report
 	headSpan    = 16 // lines a summary shows from the start of a crash report
@@ -60,8 +59,10 @@ type line struct {
 	text   string
 }
 
-// Add appends one step's output. An unterminated last line is treated as complete. If the output is long, Add keeps
-// only its first and last 50 lines, plus the opening 50 lines of its first and last crash reports.
+// Add appends one step's output. An unterminated last line is treated as complete.
+//
+// Long output is reduced to 50-line excerpts: one from the beginning, one from the end, and one each from the start of
+// the first and last crash reports.
 func (l *Log) Add(output string) {
 	start := l.count
 	reports, count := findReports(output, start)
@@ -84,8 +85,8 @@ func (l *Log) Add(output string) {
 	l.kept = l.kept[max(0, len(l.kept)-keptMax):]
 }
 
-// findReports returns the line numbers where the first and last crash reports in output begin, and the number of
-// non-empty lines in output. Lines are numbered from start.
+// findReports returns the line numbers at which the first and last crash reports begin. It also returns the number of
+// non-empty lines in the output. The start argument is the number of the first line.
 func findReports(output string, start int) (reports []int, count int) {
 	found := func(n int) { reports = append(reports[:min(len(reports), 1)], n) }
 	inStack := false
@@ -131,8 +132,8 @@ func (l *Log) Take() []string {
 // Summary returns up to 75 lines that help explain why the process ended: the start of its crash report with a few
 // lines of context, and the end of the log. Omitted lines in between are replaced by a marker.
 //
-// A crash report is recognized by its first line, such as the header of a Python traceback. It may come from an earlier
-// step, because a runtime may wait for its threads before exiting. If the most recent step with output contains no
+// A crash report is recognized by its first line, such as the header of a Python traceback. The report is not always
+// the last thing printed, because a runtime may wait for other threads before exiting. If the latest output contains no
 // recognizable report, the summary also includes the start of that output.
 func (l *Log) Summary() []string {
 	starts := l.reports
@@ -148,8 +149,8 @@ func (l *Log) Summary() []string {
 	return withGaps(shown, shown[0].number)
 }
 
-// withGaps returns the text of each line, inserting a marker at every gap in the numbering. next is the first line
-// number expected.
+// withGaps returns the text of each line, inserting a marker wherever lines were omitted. If the first line's number is
+// greater than next, the result begins with a marker.
 func withGaps(lines []line, next int) (texts []string) {
 	for _, x := range lines {
 		if x.number > next {

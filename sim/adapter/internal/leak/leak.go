@@ -27,8 +27,8 @@ type deadSocket struct {
 	endedAt trace.Time
 }
 
-// Ended records that a connection ended, or its dial failed, while the client still held the socket. now must not
-// decrease from one call to the next.
+// Ended records that a connection ended, or its dial failed, while the client still held the socket. Calls must be made
+// in chronological order.
 func (s *Sockets) Ended(conn trace.ConnID, now trace.Time) {
 	s.dead = append(s.dead, deadSocket{conn, now})
 }
@@ -38,9 +38,11 @@ func (s *Sockets) Closed(conn trace.ConnID) {
 	s.dead = slices.DeleteFunc(s.dead, func(d deadSocket) bool { return d.conn == conn })
 }
 
-// Check returns a violation of [adapter.PropertyLeak] if the client abandoned too many sockets, or nil otherwise. calls
-// is the client's peak number of concurrent calls, and addrs is its number of addresses. The limit includes calls*addrs
-// because a pooling client may keep that many connections and not notice a dead one until it is reused.
+// Check returns a violation of [adapter.PropertyLeak] if the client abandoned too many sockets, or nil otherwise. It
+// takes the client's peak number of concurrent calls and its number of node addresses.
+//
+// The limit grows with both numbers to allow for connection pools. A pool may keep one connection to each address for
+// every concurrent call, and may not notice that a connection is dead until it is reused.
 func (s *Sockets) Check(now trace.Time, calls, addrs int) *trace.Failure {
 	limit := socketsSpare + max(1, calls)*addrs
 	if len(s.dead) <= limit || now-s.dead[limit].endedAt < closeWithin {

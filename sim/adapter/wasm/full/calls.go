@@ -74,8 +74,8 @@ type grant struct {
 
 func (g *grant) id() grantID { return grantID{g.Key(), g.Token()} }
 
-// enter runs do in the background and returns once its callback starts or the acquire fails. The callback ignores its
-// context and runs until the workload releases the lock or the client is closed.
+// enter starts a call to Do in the background and returns once the lock is held or the acquire fails. The callback it
+// passes to Do ignores its context and blocks until the workload releases the lock or the client is closed.
 func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error) {
 	g.panics = g.oneIn("panic", 4)
 	held, letGo := context.WithCancel(g.open)
@@ -87,8 +87,9 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 		letGo()
 		ending := <-ended
 		if unreleased {
-			// Return in a later step so that the missing release is reported first. Within a step, the invariants take
-			// precedence, and they would report only that a release failed for no reason.
+			// The call to Do did not release the lock, and requireRelease has reported that. Sleep so that this
+			// function returns in a later step. Otherwise the simulator's less helpful report (that a release failed
+			// for no reason) would take precedence.
 			time.Sleep(time.Millisecond)
 		}
 		return ending

@@ -10,13 +10,14 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// shortfalls lists the amounts subtracted from the workload's whole seconds. A correct client rounds each result back
-// up to the duration that the simulator expects.
+// shortfalls is used to test how the client rounds durations. Each wait or lease starts as a whole number of seconds
+// and is reduced by one of these amounts before the client sees it. A correct client rounds it back up to the original
+// value.
 var shortfalls = [...]time.Duration{
-	0,                             // exposes adding a unit to an exact value
-	time.Nanosecond,               // exposes truncating to seconds
-	600 * time.Millisecond,        // exposes rounding to the nearest second
-	time.Second - time.Nanosecond, // exposes truncating or rounding to any smaller unit
+	0,                             // catches rounding up a value that is already exact
+	time.Nanosecond,               // catches truncating to seconds
+	600 * time.Millisecond,        // catches rounding to the nearest second
+	time.Second - time.Nanosecond, // catches truncating or rounding to any smaller unit
 }
 
 // drawDurations returns options that round up to wait and lease, which are whole seconds.
@@ -37,7 +38,8 @@ type tag struct {
 	lease time.Duration
 }
 
-// A budget tracks the wait that a call's attempts share. The client starts timing the wait between called and first.
+// A budget tracks the wait time shared by all attempts of one call. The client starts timing the wait at some point
+// after the call begins and before the first attempt reaches the core.
 type budget struct {
 	client.AcquireOptions // as requested by the caller
 
@@ -74,11 +76,12 @@ func (m *monitor) checkDurations(in *demux.Input) {
 	}
 }
 
-// checkWait verifies that an attempt reaches the core with the remainder of its caller's wait. The simulator cannot
-// check this precisely, because the contract allows a client to round a wait either way.
+// checkWait verifies that each attempt requests the caller's remaining wait time. The simulator cannot check this
+// precisely, because it must also accept clients that round a wait down instead of up.
 func (m *monitor) checkWait(in *demux.Input, b *budget) {
-	// Preemption or a late timer can delay an attempt after the client computed its wait. The upper bound therefore
-	// subtracts only the time that the client must have known about.
+	// Accept a range of values, because preemption or a late timer can delay an attempt after the client computes the
+	// remaining wait. The lower bound subtracts all the time since the call began. The upper bound subtracts only the
+	// time that had certainly passed when the client did the computation.
 	now := time.Now()
 	least, most := b.Wait-now.Sub(b.called), b.Wait
 	attempt := "an acquire"

@@ -10,7 +10,7 @@
 //
 //   - Every public option reaches the core, and the client calls its Logger and Trace hooks.
 //   - The I/O loop honors the demux.Core contract.
-//   - Callers receive the core's results, and concurrent releases of a grant agree.
+//   - Callers receive the core's results, and concurrent releases of a grant return the same result.
 //   - Every error matches exactly one outcome, regardless of the context's cancellation cause.
 //   - Do propagates its callback's error or panic. It releases the lock first, unless the callback already did.
 //   - Each attempt requests its caller's lease and remaining wait, both rounded up to whole seconds.
@@ -153,8 +153,7 @@ func (p *process) close() {
 		cancel()
 	}
 
-	// Number the call for failure reports, because it may overlap with the Close above or with another from the
-	// simulator.
+	// Several calls to Close can overlap, so number them to identify each one in failure reports.
 	p.closes++
 	which := p.closes
 	switch err := p.client.Close(ctx); {
@@ -180,8 +179,8 @@ func (p *process) close() {
 	}
 }
 
-// isBodyRunning reports whether a Do callback is running with a lock that has not been released. The lock may be
-// released already if a faulty node gave the same grant to another caller.
+// isBodyRunning reports whether any Do callback is still running and holding its lock. A running callback does not
+// always hold its lock: a faulty node may have given the same grant to another caller, who then released it.
 func (p *process) isBodyRunning() bool {
 	return slices.ContainsFunc(p.bodies, func(g *grant) bool { return p.monitor.granted[g.id()] })
 }

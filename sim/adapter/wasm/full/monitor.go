@@ -14,8 +14,8 @@ import (
 	"ticketing/sim/adapter/wasm/guest"
 )
 
-// A monitor observes each step of a client's core and checks that the I/O loop behaves accordingly. It needs no locks
-// because this package is never preempted.
+// A monitor watches the inputs and effects of a client's core to check that the I/O loop drives the core correctly. It
+// needs no locks because code in this package is never preempted.
 type monitor struct {
 	env *guest.Env
 
@@ -58,8 +58,9 @@ type watch struct {
 	result demux.Effect // zero if no release has completed
 }
 
-// writesMax bounds monitor.writes, which would otherwise accumulate entries from connections that ended mid-write.
-// Dropping the oldest entry is safe, because a write reaches the transport either promptly or not at all.
+// writesMax limits the length of monitor.writes. If a connection ends before a write reaches the transport, the write's
+// entry is never removed, so the list could grow forever. All other entries are removed promptly, so it is safe to drop
+// the oldest one when the list is full.
 const writesMax = 256
 
 // A decision is the result of an acquire.
@@ -109,8 +110,8 @@ func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, eff
 // checkTime checks that the I/O loop did not sleep through the core's deadline, then sets the alarm for the next
 // deadline.
 func (m *monitor) checkTime(now, next demux.Time) {
-	// Allow a late tick if a preempted goroutine just resumed. It may have been the I/O loop, or it may have held the
-	// loop's mutex.
+	// A late tick is not the client's fault if the simulator preempted the I/O loop or a goroutine holding the loop's
+	// mutex. Skip the check if any preempted goroutine has just resumed.
 	exempt := time.Now().Equal(m.env.Resumed())
 	if late := time.Since(m.alarmAt); !m.alarmAt.IsZero() && late > 0 && !exempt {
 		fail(m.env, adapter.PropertyIOLoop, "the core gets a tick late", late)
@@ -216,8 +217,8 @@ func (m *monitor) watch(grant grantID) (w *watch, stop func()) {
 
 func (m *monitor) acquireCalled() { m.callers++ }
 
-// acquireReturned checks that callers receive exactly the results the core produced. Only NotSent can originate outside
-// the core.
+// acquireReturned checks that callers receive exactly the results the core produced. NotSent is exempt, because the
+// client can reject a call before it reaches the core.
 func (m *monitor) acquireReturned(d decision) {
 	if i := slices.Index(m.decisions, d); i >= 0 {
 		m.decisions = slices.Delete(m.decisions, i, i+1)

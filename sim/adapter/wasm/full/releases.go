@@ -6,11 +6,11 @@ import (
 	"ticketing/client/demux"
 )
 
-// A releaseTracker determines whether Close abandoned a release it was required to make. It works from the core's calls
-// and their results instead of trusting the core's own count, Effect.Unreleased.
+// A releaseTracker determines whether Close gave up on a lock that it should have released. The core reports this in
+// Effect.Unreleased, but the tracker works it out independently by watching calls and their results.
 //
-// Calls and results do not reveal what happened to orphans, so when orphans are involved, the tracker falls back on the
-// core's count. The policy checker verifies that count against the trace when the core is simulated on its own.
+// The exception is orphaned grants, which belong to no call. If there may be any, the tracker trusts Effect.Unreleased.
+// That field is checked separately, in runs that simulate the core alone.
 type releaseTracker struct {
 	calls    map[demux.OpID]demux.Input // the acquires and releases that the core has not completed
 	promised map[grantID]bool           // grants that Do has yet to release
@@ -57,7 +57,7 @@ func (t *releaseTracker) step(core *demux.Machine, in *demux.Input, effects []de
 	}
 }
 
-// complete records the call result e, which the core produced while handling in.
+// complete records a call's result. It also takes the input that caused the core to produce the result.
 func (t *releaseTracker) complete(e *demux.Effect, in *demux.Input) {
 	call := t.calls[e.Op]
 	delete(t.calls, e.Op)
@@ -68,8 +68,8 @@ func (t *releaseTracker) complete(e *demux.Effect, in *demux.Input) {
 		t.closed, t.reported = true, e.Unreleased > 0
 	case e.Outcome == demux.Granted && call.Promised:
 		grant.token = e.Token
-		// A faulty node can give the same grant to two Do calls, which makes it ambiguous which call a release belongs
-		// to.
+		// A faulty node can give the same grant to two Do calls. If that happens, the tracker cannot tell which call a
+		// later release belongs to.
 		t.unsure = t.unsure || t.promised[grant]
 		t.promised[grant] = true
 	case call.Kind != demux.InputRelease:

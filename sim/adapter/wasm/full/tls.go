@@ -83,8 +83,9 @@ func (n *tlsNodes) nameOf(addr string) string {
 	return addr
 }
 
-// config returns a server configuration with a valid certificate for name. Only a process's first handshake may use TLS
-// 1.3. Later handshakes use TLS 1.2, which can resume a session without slow public-key operations.
+// config returns a server configuration with a valid certificate for the given name. To keep runs fast, TLS 1.3 is used
+// for at most the first handshake in each process. Later handshakes use TLS 1.2, which can resume a session without
+// slow public-key operations.
 func (n *tlsNodes) config(name string) *tls.Config {
 	config := n.configs[name]
 	if config == nil {
@@ -102,8 +103,8 @@ func (n *tlsNodes) config(name string) *tls.Config {
 // A faultInjector decides when to inject faults on a connection. Connections from package guest implement it.
 type faultInjector interface{ MaybeInject(fault.Fault) bool }
 
-// terminate starts a TLS server for the node at addr and returns a connection to it. The server forwards decrypted
-// traffic to plain.
+// terminate starts a TLS server in front of the node at addr and returns a connection to that server. The server
+// forwards decrypted traffic to the node over the given plaintext connection.
 func (n *tlsNodes) terminate(plain net.Conn, addr string, faults faultInjector) net.Conn {
 	fromClient, toServer := io.Pipe()
 	fromServer, toClient := io.Pipe()
@@ -136,8 +137,8 @@ func (n *tlsNodes) terminate(plain net.Conn, addr string, faults faultInjector) 
 	return c
 }
 
-// accept performs the server side of a TLS handshake for the given name. If fails is set, it deliberately breaks the
-// handshake.
+// accept performs the server side of a TLS handshake for the given name. If the fails argument is true, it deliberately
+// breaks the handshake.
 func (n *tlsNodes) accept(conn net.Conn, name string, fails bool) (*tls.Conn, error) {
 	if fails {
 		return nil, n.failHandshake(conn, name)
@@ -147,8 +148,9 @@ func (n *tlsNodes) accept(conn net.Conn, name string, fails bool) (*tls.Conn, er
 		if hello.ServerName != name {
 			fail(n.env, adapter.PropertyReports, "the client expects the certificate of another name than the node's",
 				"it expects "+hello.ServerName, "the node is "+name)
-			// Continue in a later step so that this failure is reported first. Within a step, the invariants take
-			// precedence, and they would report only that a connection was closed for no reason.
+			// The client is about to reject the certificate and disconnect. Sleep so that this happens in a later step.
+			// Otherwise the simulator's less helpful report (that a connection was closed for no reason) would take
+			// precedence over the failure above.
 			time.Sleep(time.Millisecond)
 		}
 		return config, nil
@@ -188,8 +190,9 @@ type pipeConn struct {
 	net.Conn
 	in  *io.PipeReader
 	out *io.PipeWriter
-	// buffered consumes each handshake write in full. Without it, one side could send an alert while the other is still
-	// writing, and the two would deadlock.
+	// buffered wraps the incoming pipe with a buffer large enough for any handshake write. A write to a pipe blocks
+	// until all of it is read, so without the buffer, the two sides would deadlock if one sent an alert while the other
+	// was still writing.
 	buffered *bufio.Reader
 }
 

@@ -83,8 +83,8 @@ func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 			e.forget(c)
 			return nil, c.failure("dial", syscall.ECONNREFUSED)
 		case ctx.Err() != nil && c.MaybeInject(fault.LateDial):
-			// A cancelled dial must return promptly, so it cannot wait for the network. Return a connection that is
-			// already reset, which the client must still close.
+			// Simulate a dial that succeeds despite being cancelled. Dial must return promptly and cannot wait for the
+			// network, so return a connection that is already reset. The client must still close it.
 			emit(&adapter.Effect{Kind: adapter.Close, Conn: c.id})
 			c.opened, c.ended, c.reset = true, true, true
 			continue

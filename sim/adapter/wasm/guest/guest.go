@@ -25,9 +25,10 @@ import (
 )
 
 // A Client maps the simulated workload's calls onto the API of the client under test. Each call runs in its own
-// goroutine. If an error does not indicate whether the request was sent, map it to [trace.Failed]. With
-// [trace.Traits.Cancel], a call's context may already be done when the call starts, or may be cancelled long after it
-// returns.
+// goroutine. If an error does not indicate whether the request was sent, map the error to [trace.Failed].
+//
+// If [trace.Traits.Cancel] is set, a call's context may be cancelled at any time, even before the call starts or long
+// after it returns.
 type Client struct {
 	// Acquire requests a lock and returns Granted, TimedOut, Busy, NotSent or Indeterminate. The Grant is ignored
 	// unless the outcome is Granted. ctx is cancelled or given a deadline only if the client's traits allow it.
@@ -37,9 +38,10 @@ type Client struct {
 	// CheckLeaks fails the run if a connection, goroutine or timer outlives Close, or if sockets or goroutines
 	// accumulate while the client is running. It does not detect memory leaks.
 	//
-	// Goroutines are counted during occasional idle periods that outlast any timeout, wait or lease. The first count
-	// sets the baseline, and one increase of any size is allowed. The client may also keep 2 goroutines per concurrent
-	// call, key, address and unreleased grant. Growing by another 6 counts as a leak.
+	// Goroutines are counted occasionally, after the client has been idle for longer than any timeout, wait or lease.
+	// The first count sets the baseline. The client may add 2 goroutines for each concurrent call, key, address and
+	// unreleased grant. One further increase of any size is ignored, to allow for lazy initialization. Beyond that, 6
+	// or more extra goroutines count as a leak.
 	//
 	// A socket is considered abandoned if it is still open 10 s after its connection ends. The client may have 8
 	// abandoned sockets, plus one per address for each concurrent call. Any more count as a leak.
@@ -59,8 +61,8 @@ type Grant struct {
 	Release func(ctx context.Context) trace.Outcome
 }
 
-// Explain records the cause the client's API reported for a call's outcome, so the simulator can verify it. Call
-// Explain before [Client.Acquire] or [Grant.Release] returns, with that call's context or one derived from it.
+// Explain records why a call ended as it did, according to the client, so that the simulator can verify the cause. Call
+// Explain before [Client.Acquire] or [Grant.Release] returns, and pass that call's context or one derived from it.
 func Explain(ctx context.Context, cause trace.Cause) {
 	if reported, ok := ctx.Value(causeKey{}).(*trace.Cause); ok {
 		*reported = cause
@@ -93,11 +95,12 @@ type Env struct {
 	sockets leak.Sockets
 }
 
-// Main hands control to the simulator and never returns. It calls start once in each client process. start may dial and
-// block; the workload's calls wait until it returns. If start returns an error, the client cannot be tested.
+// Main hands control to the simulator and never returns. It calls the start function once in each client process to
+// create the client. That function may dial and block; the workload's calls wait until it returns. If it returns an
+// error, the client cannot be tested.
 //
-// traits should describe only the client itself. The simulator accounts for the delays it introduces through preemption
-// and [Env.Yield].
+// The traits should describe only the client itself. They need not allow for delays caused by preemption or
+// [Env.Yield], because the simulator accounts for those.
 //
 // Outside the simulator, Main panics.
 func Main(traits trace.Traits, start func(*Env) (*Client, error)) {
@@ -117,12 +120,14 @@ func Main(traits trace.Traits, start func(*Env) (*Client, error)) {
 }
 
 // Yield marks a point where a real machine could preempt the calling goroutine. The simulator decides whether the
-// goroutine continues, lets others run first, or sleeps for up to 64 ms. Dials, reads, writes and closes already call
-// Yield. Clients do not need to, because the client.switch fault preempts their code automatically.
+// goroutine continues, lets others run first, or sleeps for up to 64 ms.
+//
+// Clients do not need to call Yield. Every dial, read, write and close already calls it, and the "client.switch" fault
+// preempts client code automatically.
 func (e *Env) Yield() { e.pause(time.Duration(hostPause())) }
 
-// Resumed returns the last time a preempted goroutine woke from its sleep, or the zero time if none has. Checks inside
-// the guest must not blame the client for delays up to that time.
+// Resumed returns the last time a preempted goroutine woke up, or the zero time if none has. Timing checks inside the
+// guest should use it to avoid blaming the client for a delay that the simulator caused.
 func (e *Env) Resumed() time.Time { return e.resumed }
 
 // pause sleeps for the given duration. A negative value -n means yield n times instead.
@@ -148,9 +153,9 @@ func (e *Env) Choose(name string, n int) int {
 	return int(hostChoose(name, int32(n)))
 }
 
-// Fail reports a failed check inside the guest, using f's Property, Site and Notes. The run continues, and only the
-// first report for each Property and Site is kept. For close-leak violations, Fail adds notes describing the unclosed
-// connections.
+// Fail reports that a check inside the guest failed. It uses the failure's Property, Site and Notes fields. The run
+// continues, and later reports with the same Property and Site are ignored. For a "close-leak" violation, Fail adds
+// notes describing the unclosed connections.
 func (e *Env) Fail(f *trace.Failure) {
 	report := *f
 	if f.Property == adapter.PropertyCloseLeak {

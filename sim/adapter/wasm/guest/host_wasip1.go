@@ -51,8 +51,10 @@ func boot() {
 	<-stepEnds
 }
 
-// step runs the program on a message of the given size. The work happens on other goroutines so that this goroutine's
-// stack never moves, because the snapshot does not include the stack pointer.
+// step tells the program that a message of the given size is ready, and waits until the program has handled it.
+//
+// The work happens on other goroutines so that this goroutine's stack never grows and moves. Restoring the memory
+// snapshot does not restore the stack pointer, so the stack must stay where it was when the snapshot was taken.
 //
 //go:wasmexport ticketing_step
 func step(size uint32) {
@@ -99,9 +101,9 @@ func awaitIdle() (timerSet bool) {
 // seedRuntime reseeds the random number generators behind select, map iteration and math/rand. Otherwise all processes
 // would generate the same numbers, because they start from the same snapshot.
 //
-// The runtime cannot be seeded directly, but it can reinitialize a thread's generators from its global generator.
-// seedRuntime first mixes the seed into the global generator: for each hex digit, it skips that many values and
-// reseeds.
+// The runtime has no way to set a seed, so seedRuntime uses the seed to advance the runtime's global generator instead.
+// For each hex digit of the seed, it discards that many values and has the generator reseed itself. It then
+// reinitializes the current thread's generators from the global one.
 func seedRuntime(seed uint64) {
 	for range 16 {
 		for range seed % 16 {

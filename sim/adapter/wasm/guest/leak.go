@@ -39,8 +39,8 @@ func (u usage) String() string {
 	return fmt.Sprintf("%d goroutines after %d dials and %d calls", u.goroutines, u.dials, u.calls)
 }
 
-// load counts the items for which a correct client may retain resources indefinitely. For example, it may keep a worker
-// or slot per concurrent call, an entry per key and per address, and a watcher for each grant that may still be held.
+// load estimates how many resources a correct client may need to keep, even when idle. For example, a client may keep a
+// worker for each concurrent call, an entry for each key and address, and a watcher for each unreleased grant.
 func (p *process) load() int {
 	return p.leaks.callsMax + len(p.leaks.keys) + len(p.env.dialed) + p.leaks.unsettled
 }

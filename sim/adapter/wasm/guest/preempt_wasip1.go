@@ -23,8 +23,10 @@ var (
 // allowPreemption enables preemption points.
 func allowPreemption(e *Env) { preemptible, linked = e, []any{preemptionHook, hostPasses} }
 
-// preempt suspends the calling goroutine for a duration chosen by the host, if it is safe to do so. It returns its
-// argument.
+// preempt suspends the calling goroutine for a duration chosen by the host, if it is safe to do so.
+//
+// It takes and returns the closure pointer of the interrupted call. Passing the pointer through Go code keeps the
+// closure alive and lets the runtime update the pointer if the stack moves.
 func preempt(closure unsafe.Pointer) unsafe.Pointer {
 	const skipped = 3 // runtime.Callers, this function and the hook
 	var buf [64]uintptr
@@ -41,9 +43,9 @@ func preempt(closure unsafe.Pointer) unsafe.Pointer {
 	return closure
 }
 
-// interruptsLibrary reports whether preempting this stack would interrupt an operation in this package, which uses no
-// locks. This can happen when the package calls back into the client, for example when Dial calls a method on a
-// client-defined context.
+// interruptsLibrary reports whether the goroutine with the given stack is in the middle of an operation in this
+// package. Such a goroutine must not be preempted, because this package uses no locks. The case arises when the package
+// calls back into client code, for example when Dial calls a method on a client-defined context.
 func interruptsLibrary(stack []uintptr) bool {
 	for _, pc := range stack {
 		name, ours := strings.CutPrefix(runtime.FuncForPC(pc-1).Name(), thisPackage)

@@ -5,8 +5,8 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// round runs each pass once, the most productive first. The expensive random passes run only if the others made no
-// progress.
+// round runs each shrinking pass once, starting with the most effective ones. The expensive random passes run only if
+// the others made no progress.
 func (s *search) round() {
 	before := s.best
 	if s.late {
@@ -68,9 +68,11 @@ func (s *search) zeroByName() {
 	}
 }
 
-// thin tries zeroing the nonzero draws with the given name in groups: half at a time, then a quarter, and so on down to
-// single draws. It targets faults injected so often that a slow client would run out of budget before the spans pass
-// reached individual draws.
+// thin tries to remove some occurrences of a fault by zeroing the draws with the given name. It zeroes half of the
+// nonzero draws at a time, then a quarter, and so on down to single draws.
+//
+// It is a shortcut for faults that are injected very often. [search.spans] also zeroes single draws eventually, but
+// with a slow client the step budget would run out first.
 func (s *search) thin(name string) {
 	for size := (len(s.nonzero(name)) + 1) / 2; size > 0; size /= 2 {
 		for to := len(s.nonzero(name)); to > 0 && !s.stopped(); to = min(to-size, len(s.nonzero(name))) {
@@ -93,8 +95,9 @@ func (s *search) nonzero(name string) (indexes []int) {
 	return indexes
 }
 
-// spans applies change to spans of draws, halving the span size down to a single draw. It works backward because later
-// draws depend on earlier ones.
+// spans tries to shrink the recording by calling the change function on ranges of consecutive draws. It starts with
+// large ranges and halves their size down to a single draw. It works from the end of the recording, because changing a
+// draw affects the draws after it.
 func (s *search) spans(change func(draws []choice.Draw, from, to int) []choice.Draw) {
 	for size := max(1, (len(s.draws)-s.scenarioLen())/2); size > 0; size /= 2 {
 		for to := len(s.draws); to > s.scenarioLen() && !s.stopped(); to = min(to-size, len(s.draws)) {
@@ -119,8 +122,8 @@ var labelShrink = choice.Label{Stream: choice.Schedule, Name: "shrink"}
 // below returns a random integer in [0, n). The sequence is the same in every search.
 func (s *search) below(n int) int { return s.random.Choose(labelShrink, n) }
 
-// mutate redraws or removes up to four random draws at a time. It gives up after 4,000 consecutive attempts without
-// progress.
+// mutate tries random edits to the recording. Each attempt picks up to four draws and either removes them or gives them
+// new values. mutate gives up after 4,000 consecutive attempts without progress.
 func (s *search) mutate() {
 	for attempts := 0; attempts < 4000 && !s.stopped(); attempts++ {
 		draws := s.edit()

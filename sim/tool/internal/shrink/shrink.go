@@ -1,8 +1,9 @@
 // Package shrink minimizes the recorded draws of a failing simulation.
 //
-// The shrinker generates candidates by editing and replaying the recording, or by running a similar scenario with fresh
-// random draws. It records the draws each candidate actually makes. A candidate is kept if it fails, is no longer than
-// the original, introduces no new kind of fault, and is smaller than the best run so far. Runs are compared by:
+// The shrinker generates candidate runs in two ways: it replays an edited recording, or it runs a similar scenario with
+// fresh random draws. Either way, it records the draws that the candidate actually makes. A candidate is valid if it
+// fails, takes no more steps than the original run, and introduces no new kind of fault. The smallest valid candidate
+// so far is called the best run. Runs are compared by the following criteria, in order:
 //
 //  1. whether they contain Byzantine server faults;
 //  2. the number of fault kinds;
@@ -48,12 +49,14 @@ type Options struct {
 	Steps      int64 // total step budget across all runs; 0 means unlimited
 	StartSteps int64 // setup cost charged to the budget for each run
 
-	// Confirm, if not nil, is called to verify that a recording really fails before it becomes the new best. Set it if
-	// Run takes shortcuts that can cause spurious failures. Its steps are not charged to the budget.
+	// Confirm, if not nil, is called to verify that a smaller recording really fails before the shrinker accepts it.
+	// Set Confirm if the Run function can report spurious failures, for example because it reuses clients. Confirmation
+	// does not count against the step budget.
 	Confirm func(draws []choice.Draw) bool
 
-	// Progress, if not nil, is called between runs with the number of steps used so far. improved is the best
-	// recording, or nil if it is unchanged since the last call. Returning false stops the search.
+	// Progress, if not nil, is called between runs with the number of steps used so far. If a smaller failing recording
+	// was found since the last call, it is passed as the second argument; otherwise that argument is nil. Progress can
+	// return false to stop the search.
 	Progress func(steps int64, improved []choice.Draw) bool
 }
 
@@ -155,8 +158,11 @@ func (s *search) try(draws []choice.Draw) bool {
 	return s.best != before
 }
 
-// consider runs one simulation and keeps its recording if it is the smallest failure so far. It reports whether the run
-// failed and its faults are no worse than the best run's.
+// consider runs one simulation and keeps its recording if it is the smallest failing run so far.
+//
+// It reports whether the run is a good starting point for further attempts, even if it was not kept. To qualify, the
+// run must fail without needing more kinds of faults than the smallest run does; see size.compareFaults for the exact
+// comparison.
 func (s *search) consider(src choice.Source, stepsMax int64) bool {
 	if s.stopped() {
 		return false

@@ -9,9 +9,12 @@ import (
 // longRun is the run length, in steps, beyond which editing a recording effectively produces a new random run.
 const longRun = 200
 
-// walk performs a random walk over scenarios, trying a fresh random run in each, to find failures that small edits
-// cannot reach. It moves to a new scenario whenever a run there fails nearly as early as the best run, which is usually
-// a lucky outlier. Over time, this drops the settings the failure does not need.
+// walk looks for smaller failing runs that cannot be reached by editing the recording. It performs a random walk over
+// scenario settings: each attempt changes the settings slightly and runs a new random simulation.
+//
+// If that simulation fails, the walk continues from the changed settings, so settings that are irrelevant to the
+// failure gradually disappear. The simulation may be somewhat longer than the smallest failing run so far, because that
+// run was usually short by luck and is hard to match.
 //
 // The walk ends after the given number of attempts without progress, or once it uses most of the remaining budget.
 func (s *search) walk(attempts int) {
@@ -29,8 +32,9 @@ func (s *search) walk(attempts int) {
 		src.boost = 1 << (2 * s.below(3))
 		src.names = s.nextNames(src.names[:0], active)
 
-		// Allow more steps for a candidate with fewer faults. For long runs, randomly lower the limit: most failures
-		// can also occur much earlier, and short runs are cheaper to try.
+		// Choose the candidate's step limit. Removing faults matters more than removing steps, so a candidate with
+		// fewer faults may run longer. If the limit is high, lower it by a random factor: most failures can also occur
+		// in a much shorter run, and short runs are cheaper to try.
 		stepsMax := s.best.steps * 3 / 2
 		if len(src.names) < len(active) && s.best.kinds > 0 {
 			stepsMax = 4*s.best.steps + 50
@@ -49,9 +53,9 @@ func (s *search) walk(attempts int) {
 	}
 }
 
-// nextPrefix returns the initial draws for the walk's next run, usually a slight mutation of the current scenario.
-// Mutations mostly lower values but occasionally raise them, because a different size or timeout may trigger the
-// failure sooner.
+// nextPrefix returns the draws that the walk's next run starts with. Usually these are the current scenario settings
+// with a few random changes. Most changes lower a value. A few raise one, because a larger size or timeout may trigger
+// the failure sooner.
 func (s *search) nextPrefix(current []choice.Draw) []choice.Draw {
 	if rest := len(s.draws) - s.scenarioLen(); s.best.steps <= longRun && s.below(4) == 0 {
 		return s.edit()[:s.scenarioLen()+s.below(rest+1)]
@@ -70,8 +74,8 @@ func (s *search) nextPrefix(current []choice.Draw) []choice.Draw {
 	return s.candidate
 }
 
-// nextNames appends the names of the draws that may be nonzero in the walk's next run. active lists the names that are
-// nonzero in the best run.
+// nextNames chooses which faults and other random events to enable in the walk's next run, and appends their names to
+// the names slice. It usually chooses from the active slice, which lists the events in the smallest failing run so far.
 func (s *search) nextNames(names, active []string) []string {
 	switch s.below(8) {
 	case 0, 1, 2:
@@ -101,8 +105,8 @@ func activeNames(draws []choice.Draw) (names []string) {
 	return names
 }
 
-// filtered is a [choice.Branch] that overrides the scenario's probabilities for faults and other random events. It
-// multiplies the probability by boost for events listed in names and disables all others.
+// filtered is a [choice.Branch] that allows only selected faults and other random events to occur. The names field
+// lists the allowed events, and their probabilities are multiplied by the boost factor.
 type filtered struct {
 	choice.Branch
 	names []string

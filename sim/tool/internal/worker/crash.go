@@ -26,14 +26,14 @@ type crash struct {
 // exitFatal is the Go runtime's exit status after a fatal error or panic.
 const exitFatal = 2
 
-// crashHeadline matches the opening lines of a Go runtime crash report. Either group 1 captures the fatal error text or
-// group 2 captures the word "panic". The pattern is unanchored because the report may follow output with no trailing
-// newline.
+// crashHeadline matches the opening lines of a Go runtime crash report. For a fatal error, group 1 captures the
+// message. For a panic, group 2 captures the word "panic". The pattern is unanchored because the report starts in the
+// middle of a line if the preceding output did not end with a newline.
 var crashHeadline = regexp.MustCompile(
 	`(?:runtime: .*\n)*(?:fatal error: (?:runtime: )?(.{1,100})|(panic): ).*(?:\n\t.*)*`)
 
-// cutCrashReport splits an exited process's output into ordinary printed text and the crash report from the Go runtime
-// or watchdog. reason is a short summary taken from the report's headline, or "" if there is no report.
+// cutCrashReport splits the output of a dead process into two parts: what the program printed, and the crash report
+// written by the Go runtime or the watchdog. It also returns a short reason for the crash, or "" if there is no report.
 func cutCrashReport(status int, output string) (printed, report, reason string) {
 	headlines := crashHeadline.FindAllStringSubmatchIndex(output, -1)
 	hasReport := status == exitFatal || status == exitLimitExceeded || status == exitSimulatorTimeout
@@ -86,8 +86,8 @@ func (c *crash) blame(inClient bool) blame {
 	case inClient:
 		return blameClient
 	case c.frames == nil:
-		// A missing stack trace means that something called os.Exit. The simulator never does, so it must have been a
-		// goroutine started by the client.
+		// A missing stack trace means that something called os.Exit. The simulator never calls os.Exit, so the call
+		// must have come from a goroutine that the client started.
 		return blameClient
 	}
 	return blameSimulator

@@ -11,7 +11,8 @@ import (
 
 // ExecutableHash returns a hash of the current executable, or 0 if the file cannot be read.
 //
-// Call it early: on systems other than Linux, it hashes whichever file is at the executable's path on the first call.
+// The hash is computed on the first call, which should happen early. On systems other than Linux, a later call could
+// hash the wrong file if the program has been rebuilt in the meantime.
 var ExecutableHash = sync.OnceValue(func() uint64 {
 	name, err := executable()
 	if err != nil {
@@ -30,8 +31,9 @@ var ExecutableHash = sync.OnceValue(func() uint64 {
 	return h.Sum64()
 })
 
-// Identity returns a value that a parent and its worker process compare to verify that they run the same executable. On
-// Linux they always do, so Identity skips the hash, which would double the process startup cost.
+// Identity identifies the running executable, so that a parent can verify that its worker process runs the same code.
+// On Linux, workers are started through /proc/self/exe and always match, so Identity returns 0 there. This avoids
+// hashing the executable, which would double a worker's startup time.
 func Identity() uint64 {
 	if runtime.GOOS == "linux" {
 		return 0

@@ -17,16 +17,17 @@ import (
 // This file runs the model checker in a worker process. To avoid confusion with worker processes, the goroutines that
 // package explore calls workers (see Options.Workers) are called searchers here.
 //
-// The first searcher polls Options.Stop about every thousand steps. With a single searcher the search is deterministic,
-// so the poll count identifies a position in the search.
+// The first searcher calls Options.Stop about every thousand steps; each call is a poll. A search with one searcher is
+// deterministic, so the number of polls so far can be used to find the same point in a rerun.
 
 // An exploreJob holds the arguments to Runner.Explore.
 type exploreJob struct {
 	Scope   sim.Spec
 	Options explore.Options // callbacks are not transmitted
 
-	// TraceFrom is the poll count at which tracing starts. From then on, the worker immediately reports whenever
-	// control enters or leaves the client, and sends the current path before each call into the client.
+	// TraceFrom is the number of progress reports (polls) after which the worker starts tracing, so that the parent can
+	// locate a crash. While tracing, the worker notifies the parent whenever control enters or leaves the client. It
+	// also sends the current search path before each call into the client.
 	TraceFrom int
 }
 
@@ -50,9 +51,9 @@ func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, err
 	j := exploreJob{Scope: scope, Options: o, TraceFrom: neverTraced}
 	end, err := r.runSearch(j)
 
-	// To find the path to a crash, repeat the search with a single searcher, which makes it deterministic. Tracing the
-	// whole search would be slow, so first count the polls before the crash, then run again and trace from the last
-	// poll.
+	// If the search crashed, rerun it with tracing to find the path that led to the crash. Tracing is slow, so it
+	// should start as late as possible. First run the search on a single goroutine, which is deterministic, and note
+	// the last progress report before the crash. Then run it again and start tracing at that point.
 	if end.crash != nil && o.Workers > 1 {
 		parallelCrash := end.crash
 		j.Options.Workers = 1
@@ -73,8 +74,9 @@ func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, err
 	return end.Report, err
 }
 
-// reportIfUnrepeated handles a crash c that occurred only in a parallel search. If report, the result of the sequential
-// rerun, covers every state without a violation, it records c as the violation.
+// reportIfUnrepeated ensures that a crash in a parallel search is reported even if a sequential rerun does not
+// reproduce it. The report argument is the result of the rerun. If the rerun visited every state and found nothing, the
+// crash is added to the report as a violation.
 func reportIfUnrepeated(report *explore.Report, c *crash) {
 	if !report.Exhausted() {
 		return
@@ -97,8 +99,8 @@ type searchEnd struct {
 	path     []choice.Draw // the draws leading to the last call into the client
 }
 
-// isOutOfMemory reports whether the search ended because the visited states exhausted memory. traced indicates whether
-// the job requested tracing.
+// isOutOfMemory reports whether the search ended because it had too many states to fit in memory. The traced argument
+// indicates whether the job ran with tracing enabled.
 func (e *searchEnd) isOutOfMemory(traced bool) bool {
 	switch {
 	case e.crash == nil || !e.crash.isMemoryRefused():
@@ -106,8 +108,9 @@ func (e *searchEnd) isOutOfMemory(traced bool) bool {
 	case traced: // A single huge allocation in the client produces the same error.
 		return !e.inClient
 	}
-	// In a large search, the states alone explain the failure and a rerun would be slow. A small search is rerun with
-	// tracing, as for any other crash.
+	// An allocation failed, but without tracing there is no telling whether the client made it. If the search had
+	// stored many states, assume that they used up the memory, since a rerun would be slow. Otherwise treat the failure
+	// as an ordinary crash, so that the search is rerun with tracing.
 	return stateBytesMax*uint64(e.lastPoll.States) > stepHeapMax
 }
 
@@ -115,9 +118,9 @@ func (e *searchEnd) isOutOfMemory(traced bool) bool {
 func (e *searchEnd) crashReport() explore.Report {
 	var res sim.Result
 	if e.crash.hang && !e.inClient && !e.crash.simulatorTimeout {
-		// The heap limit was exceeded while simulator code was running. Blame the client anyway: the limit already
-		// allows for the visited states, and a client that leaks a little in each step can cause it to be crossed at
-		// any time. Omit the stack, which would be unrelated to the leak.
+		// The heap limit was exceeded while simulator code was running, but the likely cause is a memory leak in the
+		// client. The visited states cannot be the cause, because the limit grows to accommodate them. With a slow
+		// leak, any allocation can be the one that exceeds the limit, so the stack trace is irrelevant and is omitted.
 		leak := crash{hang: true, reason: "the search runs out of memory"}
 		leak.setFailure(&res, blameClient)
 	} else {
@@ -155,8 +158,8 @@ func (r *Runner) runSearch(j exploreJob) (end searchEnd, err error) {
 	return end, err
 }
 
-// interruptSearch asks the worker process to stop searching at the next poll and reply with a partial report. Any
-// incoming job interrupts a search, so it sends an empty one.
+// interruptSearch asks the worker process to stop searching and reply with a partial report. The request is just an
+// empty job, because the worker periodically checks for new jobs and stops searching if it finds one.
 func (r *Runner) interruptSearch() {
 	_ = r.process.jobs.Encode(job{}) // If the process died, process.do will detect it on the next read.
 }
@@ -166,14 +169,17 @@ const stateBytesMax = 32
 
 // explore runs search j inside the worker process until it finishes or another job interrupts it.
 //
-// The watchdog monitors only the first searcher, but still detects a hang in any of them. Suppose another searcher
-// hangs in a step from state S. A state finishes only after all of its successors, so S and its ancestors never finish.
-// Searchers enter unfinished states rather than wait for them, so the first searcher eventually reaches S, takes the
-// same step and hangs too. If a violation or limit stops it before then, it waits for the other searchers, and the
-// watchdog times out that wait.
+// The watchdog monitors only the first of the search goroutines (searchers), but this is enough to detect a hang in any
+// of them. Suppose that another searcher hangs in a step from state S. Then S and its ancestors are never marked as
+// finished. Searchers help with unfinished states, so the first searcher eventually reaches S, takes the same step and
+// hangs too.
+//
+// A violation or limit may stop the first searcher before it reaches S. It then blocks waiting for the hung searcher to
+// exit, which the watchdog also detects.
 func (s *server) explore(j *exploreJob) (r reply) {
-	// Undo ServeIfWorker's tuning, which assumes one simulation at a time and a small heap. A search needs a thread per
-	// searcher, and its visited set can outgrow any fixed limit, so garbage must remain a small fraction of the heap.
+	// ServeIfWorker tuned the runtime for one simulation at a time and a small heap. A search instead needs one thread
+	// per goroutine, and its set of visited states can grow very large. Remove the memory limit, and collect garbage
+	// more often so that it does not take up much of the heap.
 	runtime.GOMAXPROCS(j.Options.Workers)
 	debug.SetMemoryLimit(math.MaxInt64)
 	debug.SetGCPercent(50)

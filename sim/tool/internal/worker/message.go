@@ -16,8 +16,8 @@ type job struct {
 	Explore *exploreJob
 }
 
-// A runJob holds the arguments to Runner.Run. The Config's source and callbacks stay in the parent, so the worker
-// forwards calls to them as messages.
+// A runJob holds the arguments to Runner.Run. The callbacks and the random source in a Config cannot be sent to another
+// process. Instead, the worker sends a message for each call, and the parent makes the call on its behalf.
 type runJob struct {
 	Seed   uint64
 	Config sim.Config       // the source and callbacks are not transmitted
@@ -44,8 +44,8 @@ type shrinkJob struct {
 
 // A message is sent from a worker process to its parent. At most one field besides Index is set.
 type message struct {
-	// Index is a sequence number, starting at 1, for messages destined for the parent's source or callbacks. It is 0
-	// for all other messages. The parent uses it to skip duplicates when a run restarts after a crash.
+	// Index lets the parent skip duplicate messages when a run restarts after a crash. Header, Event and Draw messages
+	// are numbered consecutively from 1. For all other messages, Index is 0.
 	Index int
 
 	Reply *reply // completes a job; also sent at startup to signal readiness
@@ -70,8 +70,8 @@ type reply struct {
 }
 
 type (
-	// A draw holds the arguments to choice.Source.Choose. The result is not sent, because the parent's source computes
-	// the same value.
+	// A draw holds the arguments of a call to choice.Source.Choose, so that the parent can repeat the call. The result
+	// is not included, because the parent's source is identical to the worker's and returns the same value.
 	draw struct {
 		Label choice.Label
 		N     int

@@ -27,8 +27,8 @@ const (
 	bufferBytesMax = 64 << 10 // a sender flushes its buffer at this size
 	textBytesMax   = 64 << 10 // printed lines longer than this may be split
 
-	// crashReportMax is the number of trailing output bytes searched for a crash report. It is large enough for a stack
-	// dump.
+	// crashReportMax is how many bytes at the end of a worker's output are searched for a crash report. It is large
+	// enough to hold a stack dump.
 	crashReportMax = 128 << 10
 )
 
@@ -94,8 +94,9 @@ func newReceiver(pipe io.Reader) *receiver {
 	return r
 }
 
-// splitLines is a [bufio.SplitFunc] that returns lines including their newlines. It breaks up overlong lines, but never
-// in the middle of a message, which may share a line with unterminated text.
+// splitLines is a [bufio.SplitFunc] that returns each line with its trailing newline. Very long lines are returned in
+// pieces. Such a line may end in a protocol message, so splitLines always holds back enough bytes to keep the message
+// in one piece.
 func splitLines(data []byte, _ bool) (advance int, line []byte, err error) {
 	n := bytes.IndexByte(data, '\n') + 1
 	if n == 0 && len(data) >= textBytesMax+lineBytesMax {

@@ -39,8 +39,8 @@ type process struct {
 	hasPrinted bool // some job printed output; not reset when the worker restarts
 }
 
-// newProcess returns a worker process handle for adapter a. It returns nil if a.Worker is unset or the client is
-// Sandboxed, since a Sandboxed client cannot hang or crash this process.
+// newProcess returns a handle to a worker process for the given adapter. It returns nil if a.Worker is unset or if the
+// client is sandboxed. A sandboxed client needs no worker because it cannot hang or crash this process.
 func newProcess(a *adapter.Adapter) *process {
 	if a.Worker == nil || a.Sandboxed {
 		return nil
@@ -55,11 +55,12 @@ type outcome struct {
 	killed bool   // a signal killed the process during a search
 }
 
-// do runs a job, starting the process if necessary. It passes each message preceding the reply to handle, which can
-// return false to abandon the job. handle may be nil if the job sends only a reply. Any error wraps ErrProcess.
+// do runs a job, starting the process if necessary. It calls the handle function for each message that arrives before
+// the final reply, and abandons the job if the function returns false. The function may be nil if the job sends only a
+// reply. Any returned error wraps ErrProcess.
 //
-// If a signal kills the process, do retries the job and handle receives its messages again from the start. Searches are
-// not retried, because a killed search most likely exhausted the machine's memory and would do so again.
+// If a signal kills the process, the job is retried and its messages are delivered again from the start. Model-checking
+// jobs are not retried, because they were most likely killed for using too much memory and would be killed again.
 func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 	var state *os.ProcessState
 	for range attemptsMax {
@@ -82,8 +83,8 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 
 		state = p.wait()
 		if !state.Exited() {
-			// The process was killed by a signal, sent either by another program or by receive. This is not a crash in
-			// the job, because the Go runtime exits with a status code even after a fatal error.
+			// The process was killed by a signal, either from another program or from p.receive after a garbled
+			// message. Do not blame the job: if it had crashed, the Go runtime would have exited with a status code.
 			if ready && j.Explore != nil {
 				return outcome{killed: true}, nil
 			}
@@ -153,9 +154,11 @@ func (p *process) request(j job, handle func(*message) bool) (r reply, ok bool) 
 	return p.receive(handle)
 }
 
-// receive passes messages to handle until a reply arrives, then returns the reply. If handle returns false, receive
-// stops the process and returns an empty reply. If the process exits unexpectedly or is killed for sending a garbled
-// message, ok is false and the caller must call wait.
+// receive reads messages until a reply arrives, and returns the reply. It passes every other message to the handle
+// function. If that function returns false, receive stops the process and returns an empty reply.
+//
+// If the process exits unexpectedly or is killed for sending a garbled message, ok is false and the caller must call
+// p.wait.
 func (p *process) receive(handle func(*message) bool) (r reply, ok bool) {
 	for {
 		var m message

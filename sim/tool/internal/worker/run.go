@@ -15,9 +15,9 @@ import (
 // This file implements the parent's side of a single run in a worker process. See server.runConfig for the worker's
 // side.
 
-// runInWorker runs a seed in the worker process. If the process crashes, the result identifies the step and whether the
-// client or the simulator is at fault. c.Spec must be canonical. onPrint, if not nil, receives each line the run
-// prints.
+// runInWorker runs a seed in the worker process. If the process crashes, the result shows which step crashed and
+// whether the client or the simulator is at fault. c.Spec must be in canonical form. If onPrint is not nil, it is
+// called with each line that the run prints.
 func (r *Runner) runInWorker(seed uint64, c sim.Config, onPrint func(trace.LogLine)) (sim.Result, error) {
 	j, err := newRunJob(seed, c)
 	if err != nil {
@@ -63,9 +63,9 @@ func newRunJob(seed uint64, c sim.Config) (runJob, error) {
 		return runJob{}, errors.New("worker: this kind of source cannot be sent to a worker process")
 	}
 
-	// The worker draws from a copy of the source. Mirror its draws on the original, which the caller may query
-	// afterward: a Recorder for the draws, or a Replay for the point of divergence. Skip this for a Branch, which has
-	// nothing to query, because sending the draws takes longer than the run itself.
+	// The worker draws from a copy of the source, but the caller may inspect the original after the run, for example to
+	// read the draws from a Recorder. To keep the original up to date, have the worker send back every draw. This takes
+	// longer than the run itself, so skip it for a Branch, which has no state worth inspecting.
 	_, isBranch := c.Source.(*choice.Branch)
 	j.SendDraws = !isBranch
 	return j, nil
@@ -73,9 +73,9 @@ func newRunJob(seed uint64, c sim.Config) (runJob, error) {
 
 // locateCrash reruns a crashed job with tracing enabled and returns the result.
 //
-// With [sim.Config.Repeat], a job repeats its run under variations that should not affect it. A crash that occurs only
-// in a repetition indicates a different bug than a crash in the plain run, so locateCrash traces the plain run first
-// and adds the repetitions only if it passes.
+// If [sim.Config.Repeat] is set, the job runs its simulation many times to check for determinism. A crash in the first
+// run is an ordinary crash, whereas a crash in a later run indicates nondeterminism. To tell them apart, locateCrash
+// first reruns the job without Repeat, and enables Repeat only if that run passes.
 func (r *Runner) locateCrash(j runJob, caller *relay) (sim.Result, error) {
 	plain := j
 	plain.Config.Repeat = false
@@ -93,8 +93,8 @@ func (r *Runner) locateCrash(j runJob, caller *relay) (sim.Result, error) {
 	}
 	res := repeated.Result
 	if repeated.crash != nil && res.Verdict == sim.Violation {
-		// The client crashed only in a repetition, perhaps because of a bug in its CopyFrom. Running the seed once
-		// would not reproduce the crash, so report it as nondeterminism.
+		// The first run passed, and the client crashed only when the run was repeated, perhaps because of a bug in its
+		// CopyFrom method. Running the seed once would not reproduce the crash, so report it as nondeterminism.
 		const note = "the run passes on its own, but fails when repeated after other seeds or on a copy of the client"
 		evidence := append([]string{note}, res.Evidence...)
 		SetFailure(&res, sim.Violation, adapter.PropertyDeterminism, evidence...)

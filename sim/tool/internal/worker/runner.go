@@ -1,7 +1,8 @@
 // Package worker runs simulations and turns client panics, crashes and hangs into ordinary results.
 //
-// A process can recover from a panic, but not from a stack overflow, an infinite loop or a call to os.Exit. If
-// Adapter.Worker specifies a command line, a [Runner] therefore delegates its work to a worker process:
+// A process can recover from a panic, but not from a stack overflow, an infinite loop or a call to os.Exit. To survive
+// these failures, a [Runner] can delegate its work to a worker process. It does so if Adapter.Worker specifies a
+// command line:
 //
 //  1. The parent re-executes its own binary, which calls [ServeIfWorker] early in main.
 //  2. The parent writes a job to the worker's stdin: a run, a [Batch] of runs, a shrink or a search. The worker
@@ -31,8 +32,8 @@ import (
 	"ticketing/sim/property"
 )
 
-// A Runner runs simulations for one client. It uses a worker process if Adapter.Worker is set and the client is not
-// Sandboxed; otherwise it runs them in-process. It is not safe for concurrent use.
+// A Runner runs simulations for one client. If Adapter.Worker is set and the client is not sandboxed, the simulations
+// run in a worker process. Otherwise they run in this process. A Runner is not safe for concurrent use.
 type Runner struct {
 	Adapter *adapter.Adapter // must not be changed
 
@@ -66,8 +67,9 @@ func (r *Runner) TakeProbes() map[string]uint64 { return r.local.TakeProbes() }
 // Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid. Panics, crashes and
 // untestable clients are reported as failing results.
 //
-// If r uses a worker process, c.Source must be nil or supported by choice.TakeSnapshot. Calls to c.Source and the
-// callbacks are relayed with some delay, up to the point of any crash.
+// If r uses a worker process, c.Source must be nil or a type that choice.TakeSnapshot supports. c.Source and the
+// callbacks in c are still called in this process, but the calls lag behind the simulation. If the run crashes, all
+// calls made before the crash are delivered.
 func (r *Runner) Run(seed uint64, c sim.Config) (_ sim.Result, err error) {
 	if c.Spec, err = r.Spec(c.Spec); err != nil {
 		return sim.Result{}, err
@@ -78,10 +80,12 @@ func (r *Runner) Run(seed uint64, c sim.Config) (_ sim.Result, err error) {
 	return r.runHere(seed, c), nil
 }
 
-// Show is like Run, but for a run displayed to the user. If this process is [Debugged], the simulation runs in-process.
+// Show is like Run, but is meant for runs that are displayed to the user. If a debugger is attached (see [Debugged]),
+// the simulation runs in this process and its output is not intercepted.
 //
-// onPrint receives each line printed in the worker process, up to any crash, interleaved in order with calls to
-// c.Event. A partial line is flushed at the next event or step. Output from in-process runs is not intercepted.
+// When the simulation runs in a worker process, onPrint is called with each line that the worker prints, even if it
+// later crashes. Printed lines and events are delivered in the order they occurred. An unterminated line is delivered
+// at the next event or step.
 func (r *Runner) Show(seed uint64, c sim.Config, onPrint func(trace.LogLine)) (_ sim.Result, err error) {
 	if c.Spec, err = r.Spec(c.Spec); err != nil {
 		return sim.Result{}, err
@@ -92,8 +96,9 @@ func (r *Runner) Show(seed uint64, c sim.Config, onPrint func(trace.LogLine)) (_
 	return r.runHere(seed, c), nil
 }
 
-// HidesRuns reports whether using a worker process hid something that [Runner.Show] would reveal: either a job printed
-// output, or a debugger is attached and its breakpoints were bypassed.
+// HidesRuns reports whether the user may have missed something because simulations ran in a worker process. This is the
+// case if the worker printed output, which is normally discarded, or if a debugger is attached, since breakpoints do
+// not apply to the worker. [Runner.Show] avoids both problems.
 func (r *Runner) HidesRuns() bool { return r.process != nil && (r.process.hasPrinted || Debugged()) }
 
 // runHere runs a seed in this process, converting simulator panics and adapter errors to results. c.Spec must be
@@ -133,16 +138,18 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result) {
 // A Batch is a group of runs that a worker process executes in one job, sending back only an aggregate result. Both the
 // batch type and the result type must be registered with package gob.
 type Batch interface {
-	// Run executes the runs on primary. It may repeat them on verifier, which has separate instances of the same
-	// client.
+	// Run executes the batch on the primary runner and returns the aggregate result. It may double-check runs by
+	// repeating them on the verifier, a second runner with its own client instances.
 	Run(primary, verifier *Runner) (sum any)
 }
 
 // UsesWorker reports whether r runs simulations in a worker process.
 func (r *Runner) UsesWorker() bool { return r.process != nil }
 
-// RunBatch runs b in the worker process and returns its sum. If a run crashes the process, the sum is lost and crash
-// holds a one-line description. Any error wraps [ErrProcess]. [Runner.UsesWorker] must be true.
+// RunBatch runs b in the worker process and returns the result of b.Run. If the process crashes, RunBatch returns a
+// one-line description of the crash instead. Any returned error wraps [ErrProcess].
+//
+// RunBatch must be called only if [Runner.UsesWorker] returns true.
 func (r *Runner) RunBatch(b Batch) (sum any, crash string, err error) {
 	end, err := r.process.do(job{Batch: b}, nil)
 	if end.crash != nil {

@@ -26,7 +26,8 @@ type server struct {
 }
 
 // ServeIfWorker returns immediately unless this is a worker process. In a worker process, it reads jobs from stdin,
-// runs them with adapter a, and exits when stdin is closed. A client step that uses more than stepCPU counts as a hang.
+// runs them with the given adapter, and exits when stdin is closed. If the client's CPU time in a single step exceeds
+// stepCPU, the client is considered hung.
 func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
 	if os.Getenv(workerEnv) == "" {
 		return
@@ -35,9 +36,9 @@ func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
 	// Only the parent decides when to stop. SIGQUIT and SIGABRT would also make the runtime exit as if it had crashed.
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGABRT)
 
-	// One thread is enough, since the process runs one simulation at a time. With more, the runtime would wake a second
-	// thread for the goroutine that Porcupine starts for each history. The watchdog still runs, because the runtime
-	// preempts even infinite loops.
+	// One thread is enough, since the process runs one simulation at a time. Extra threads would only add overhead:
+	// Porcupine starts a goroutine for every linearizability check, and the runtime would wake another thread to run
+	// it. The watchdog goroutine still gets to run, because the runtime preempts even infinite loops.
 	runtime.GOMAXPROCS(1)
 	debug.SetMaxStack(stackMax)
 	debug.SetMemoryLimit(heapMax / 8 * 7) // Keep uncollected garbage from pushing the heap past heapMax.
@@ -61,7 +62,7 @@ func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
 }
 
 // readJobs forwards jobs from stdin to the channel and exits the process when stdin is closed. It keeps reading while a
-// job runs, so the parent can abandon a job and a hung worker never outlives its parent.
+// job runs. The parent can therefore abort a job by closing stdin, and even a hung worker exits when its parent dies.
 func readJobs(jobs chan<- job) {
 	stdin := gob.NewDecoder(os.Stdin)
 	for {
@@ -110,8 +111,8 @@ func (s *server) handle(j job) (r reply) {
 	return r
 }
 
-// runOtherGoroutines yields to any goroutines the client started. If one is about to crash, it crashes now rather than
-// during a later step or job, which would be wrongly blamed.
+// runOtherGoroutines yields to any goroutines that the client started. If one of them is about to crash, yielding lets
+// it crash now, so that the crash is not blamed on a later step or job.
 func runOtherGoroutines() {
 	runtime.Gosched()
 	runtime.Gosched() // Yield twice, because the scheduler occasionally resumes the caller first for fairness.
@@ -124,8 +125,9 @@ func (s *server) runConfig(j *runJob) sim.Config {
 		send = s.sendNow
 	}
 
-	// Number the messages that the parent should relay to its own source and callbacks. Tracing does not affect the
-	// numbering, so the parent can skip duplicates when it reruns a crashed job.
+	// Number the header, event and draw messages, so that the parent can skip the ones it has already seen when it
+	// reruns a crashed job. The rerun also sends tracing messages, but these are not numbered, so the numbers match in
+	// both runs.
 	index := 0
 	sendNumbered := func(m message) {
 		index++
@@ -165,8 +167,8 @@ func (s sendingSource) Choose(label choice.Label, n int) int {
 
 // shrink runs j and sends progress reports to the parent. The parent cancels it by stopping the process.
 func (s *server) shrink(j *shrinkJob) {
-	// Shrink returns an error if the recorded run passes. It is safe to ignore, because the parent will find out when
-	// it replays the best run to confirm it.
+	// Shrink returns an error if the recorded run does not fail. There is no need to forward the error: the parent
+	// always replays the result of shrinking, and will then see for itself that the run passes.
 	_ = s.primary.Shrink(j.File, j.Budget, func(p ShrinkProgress) bool {
 		s.sendNow(message{Progress: &p})
 		return true

@@ -11,8 +11,9 @@ import (
 // simulatorStartSteps is the approximate cost of setting up a simulation, in steps.
 const simulatorStartSteps = 24
 
-// StartSteps returns the cost of starting a run, in steps. Searches charge it to their step budget for every run.
-// Otherwise the budget would not bound their running time, because setup dominates very short runs.
+// StartSteps returns the cost of setting up a run, expressed as an equivalent number of steps. Shrinking and fuzzing
+// deduct this cost from their step budgets for every run. Very short runs spend most of their time in setup, so a
+// budget that counted only real steps would not limit the running time.
 func (r *Runner) StartSteps() int64 { return simulatorStartSteps + r.Adapter.StartSteps }
 
 // ShrinkProgress is a progress report from [Runner.Shrink].
@@ -26,9 +27,12 @@ type ShrinkProgress struct {
 // shrinkReports is the number of periodic progress reports sent over a full shrink budget.
 const shrinkReports = 200
 
-// Shrink spends up to budget simulation steps searching for a shorter run that fails the same way as f. It calls report
-// periodically and once at the end, and stops early if report returns false. Reported draws remain valid until new
-// draws are reported. If a candidate crashes the worker process, the last reported run is the result.
+// Shrink searches for a shorter run that fails the same way as f. The budget limits the total number of simulation
+// steps.
+//
+// Shrink calls the report function periodically and once at the end, and stops early if the function returns false. The
+// Draws slice in a report is valid until a later report supplies a new one. If a candidate run crashes the worker
+// process, shrinking ends and the caller should use the most recently reported draws.
 func (r *Runner) Shrink(f *replay.File, budget int64, report func(ShrinkProgress) bool) error {
 	if r.process == nil {
 		return r.shrinkHere(f, budget, report)
@@ -48,9 +52,9 @@ func (r *Runner) shrinkHere(f *replay.File, budget int64, report func(ShrinkProg
 		return shrink.Outcome{Fails: f.Expects(res), Step: res.Step, Steps: res.Steps, Faults: res.Injected, Late: late}
 	}
 
-	// Runs reuse clients for speed, so if a client keeps state across Reset, a candidate may fail only because of an
-	// earlier run. Confirm each improvement with new clients before accepting it. Sandboxed clients always start from a
-	// clean state and need no confirmation.
+	// For speed, client instances are reset and reused between runs. If Reset leaves some state behind, a candidate run
+	// may fail only because of an earlier run. Confirm each smaller run with new clients before accepting it. Sandboxed
+	// clients always start from a clean state and need no confirmation.
 	var confirm func(draws []choice.Draw) bool
 	if !r.Adapter.Sandboxed {
 		confirm = func(draws []choice.Draw) bool { return r.failsWithNewClients(f, draws) }

@@ -40,8 +40,9 @@ const (
 	numActivities
 )
 
-// A watchdog terminates a worker process whose job exceeds a limit. The job goroutine announces the start of each
-// activity, and every pollInterval the watchdog checks whether the same activity is still running.
+// A watchdog terminates the worker process if a job uses too much time or memory. The goroutine that runs the job
+// notifies the watchdog whenever it starts a new activity, such as a call into the client. The watchdog detects hangs
+// by periodically checking whether the same activity is still running.
 type watchdog struct {
 	stepCPU     time.Duration // CPU time limit for one client step
 	stackHeader string        // prefix that identifies the job goroutine in a stack dump, such as "goroutine 1 "
@@ -80,8 +81,8 @@ func (w *watchdog) enforceLimits() {
 		heapAtStart uint64        // heap size when the activity was first observed
 	)
 	for range time.Tick(pollInterval) {
-		// During a parallel search, divide the CPU time evenly among the goroutines. For all other jobs, GOMAXPROCS is
-		// 1.
+		// cpuTime covers the whole process, but the limits apply to a single goroutine, so divide by the number of
+		// threads. This matters only for a parallel search; all other jobs run with GOMAXPROCS set to 1.
 		cpu := cpuTime()
 		used := (cpu - cpuBefore) / time.Duration(runtime.GOMAXPROCS(0))
 		cpuBefore = cpu
@@ -108,9 +109,9 @@ func (w *watchdog) enforceLimits() {
 			if stack == "" {
 				exitAfterGoexit()
 			}
-			// A deadlocked client uses no CPU, so charge it wall time. The exception is a client that may be blocked
-			// printing because the parent is not reading, for example while the parent's own output is piped to a
-			// pager.
+			// A deadlocked client uses no CPU time, so count wall-clock time while the client is blocked. Make an
+			// exception if the stdout pipe is full, because the client may just be waiting to print. This happens when
+			// the parent stops reading, for example because its own output is piped to a pager.
 			if blockedState.MatchString(stack) && !isStdoutFull() {
 				used = pollInterval
 			}
@@ -130,9 +131,9 @@ func (w *watchdog) exit(status int) {
 	os.Exit(status)
 }
 
-// exitAfterGoexit exits the process after the client calls runtime.Goexit on the job goroutine, which would otherwise
-// leave the parent waiting forever. The message and status mimic a Go runtime fatal error so that newCrash can parse
-// them.
+// exitAfterGoexit terminates the process when the client has killed the job's goroutine by calling runtime.Goexit. The
+// job can no longer reply, so the parent would otherwise wait forever. The message and exit status mimic a Go runtime
+// fatal error so that newCrash can parse them.
 func exitAfterGoexit() {
 	fmt.Fprintln(os.Stderr, "fatal error: runtime.Goexit")
 	os.Exit(exitFatal)
@@ -141,8 +142,9 @@ func exitAfterGoexit() {
 // blockedState matches the stack trace of a blocked goroutine.
 var blockedState = regexp.MustCompile(`^goroutine .*\[(chan |select|sleep|sync\.|IO wait|syscall)`)
 
-// waitsForSearchers matches the stack trace of a search's first goroutine while it waits for the others. Blocking
-// elsewhere in the simulator does not indicate a hang; for example, it may be writing to a suspended parent.
+// waitsForSearchers matches the stack trace of the model checker's main goroutine while it waits for the other search
+// goroutines to exit. A long wait there means that one of them is hung. Other waits in the simulator can be harmless;
+// for example, a write blocks while the parent process is suspended.
 var waitsForSearchers = regexp.MustCompile(`^goroutine .*\[sync\.WaitGroup\.Wait`)
 
 // stack returns the job goroutine's stack trace, or "" if the goroutine has exited.

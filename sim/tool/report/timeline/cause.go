@@ -23,8 +23,9 @@ type causeIndex struct {
 	stepInput int // first event in the step that is not a client output
 	lastReply int // the latest reply that any client read
 
-	// recentStart is the earliest event that the client may still be reacting to. It equals stepStart for a client that
-	// reacts instantly (has no slack).
+	// recentStart is the number of the earliest event that the client may still be reacting to. Some clients are
+	// allowed to react after a delay, so the event can be in an earlier step. For all other clients, recentStart equals
+	// stepStart.
 	recentStart int
 }
 
@@ -203,8 +204,9 @@ func (x *causeIndex) replyTo(e *trace.Event) int {
 	return cmp.Or(byOwner, byToken)
 }
 
-// recentLoss returns the event that ended the connection carrying e's request, if it is recent enough to have caused
-// outcome e. Otherwise it returns 0. frame is the request's latest write event.
+// recentLoss looks for a lost connection that could explain a call's outcome. If the connection that carried the
+// request ended recently, it returns the number of the event that ended it. Otherwise it returns 0. The frame argument
+// is the number of the event that last wrote the request, or 0 if it was never written.
 func (x *causeIndex) recentLoss(e *trace.Event, frame int) int {
 	end := x.get(lastConnEnd, e.Client, x.ids[subject{lastFrame, e.Client, uint64(e.Op)}])
 	if frame == 0 {

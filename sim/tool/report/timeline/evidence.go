@@ -24,9 +24,9 @@ func (r *Recorder) explain(res *sim.Result) {
 	r.markExcerpt(res)
 }
 
-// plainEvidence returns the evidence for a failure that is described only by text. It links the first line to the event
-// where the run went wrong. If the client read several replies at that point, the remaining replies are appended as
-// further evidence.
+// plainEvidence builds the evidence for a failure that has a description but does not point to a specific event. It
+// links the first line of the description to the most likely event (see locate). If the client read several replies at
+// once, any of them could be the cause, so all of them are included.
 func (r *Recorder) plainEvidence(res *sim.Result) (evidence []Evidence) {
 	for _, text := range res.Evidence {
 		evidence = append(evidence, Evidence{Text: text})
@@ -43,13 +43,14 @@ func (r *Recorder) plainEvidence(res *sim.Result) (evidence []Evidence) {
 	return evidence
 }
 
-// locate returns the numbers of the events where the run went wrong. In order of preference, it picks:
+// locate estimates where the run went wrong and returns the numbers of the relevant events. It uses the first of these
+// that exists:
 //
-//   - the event at which the run diverged from its repetition;
-//   - the client's input in the failing step;
-//   - the last event in or before that step.
+//   - the first event that differed when the run was repeated;
+//   - the input that the client received in the failing step;
+//   - the last event in or before the failing step.
 //
-// If there is no such event, it returns a single 0.
+// If none exists, it returns []int{0}.
 func (r *Recorder) locate(res *sim.Result) []int {
 	if f := res.Failure; f != nil {
 		for _, d := range f.Differing {
@@ -98,9 +99,11 @@ func (r *Recorder) lastOfStep(step int64) int {
 	return n
 }
 
-// invariantEvidence returns the event that violated an invariant and the earlier event it contradicts. If the client
-// failed to act, it instead returns the event that required a reaction and a synthetic event marking when the reaction
-// became overdue.
+// invariantEvidence builds the evidence for a violated invariant. Usually this is the offending event and an earlier
+// event that it contradicts.
+//
+// If the violation is that the client failed to act, there is no offending event. The evidence is then the event that
+// the client should have reacted to, followed by a synthetic event that describes the missing action.
 func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
 	n := r.findLast(r.index.count, func(e *trace.Event) bool {
 		return sameEvent(e, &f.Event)
@@ -162,9 +165,11 @@ func (r *Recorder) fateOf(call int) []int {
 	return []int{call, frame, fault}
 }
 
-// findRelated returns the number of an event before e that matches f.Related and f.RelatedStep, or 0 if there is none.
-// If several match, it prefers a direct cause of e, then the latest event with the same owner, token, operation,
-// connection, key or client, in that order.
+// findRelated finds the earlier event that a failure refers to and returns its number, or 0 if there is none.
+//
+// The failure records only the event's kind and possibly its step, so there may be several candidates. A direct cause
+// of e is the best match. The next best is the latest candidate that has a field in common with e. Fields are tried in
+// this order: owner, token, operation, connection, key, client.
 func (r *Recorder) findRelated(e *Event, f *trace.Failure) int {
 	described := func(o *trace.Event) bool {
 		if o.Kind.OfClient() && e.raw.Kind.OfClient() && o.Client != e.raw.Client {
@@ -208,9 +213,11 @@ func (r *Recorder) findLast(last int, match func(*trace.Event) bool) int {
 	return 0
 }
 
-// historyEvidence returns the evidence for a non-linearizable history: the return event of each operation involved,
-// followed by the checker's explanation. A release from the client's release lane may never get a reply, so its request
-// is cited instead, unless the reply itself is the violation.
+// historyEvidence builds the evidence for a history that is not linearizable. It lists the event at which each of the
+// conflicting operations returned, followed by the checker's explanation.
+//
+// Releases that the client sends in the background may never get a reply. For these, it lists the request instead,
+// unless the reply itself caused the violation.
 func (r *Recorder) historyEvidence(res *sim.Result) []Evidence {
 	h := r.History()
 	violations := checker.Check(h).Violations

@@ -9,20 +9,20 @@ import (
 	"ticketing/sim"
 )
 
-// contextMax limits how many events an excerpt includes merely because they happened while a call was waiting. Without
-// a limit, a minute of failed dials would drown out the call itself.
+// contextMax limits the number of background events shown in the explanation of a failure. Without a limit, a call that
+// waited through a minute of failed dials would be buried under the dial events.
 const contextMax = 24
 
-// markExcerpt sets Event.Causal on the events that explain the failure:
+// markExcerpt selects the events that help explain the failure and marks them by setting Event.Causal. It selects:
 //
-//   - the evidence and its direct causes;
-//   - the lifecycles of the acquires and grants involved in the violation;
+//   - the events listed as evidence, and their direct causes;
+//   - all events of the acquires and grants involved in the violation;
 //   - the start and end of each connection these events used, and the reason it ended;
 //   - the faults that affected any of the above;
 //   - the client's most recent goroutine preemptions;
 //   - the client's other recent events leading up to the violation.
 //
-// If the run continues past the violation, later events are marked only if they end one of the lifecycles involved.
+// Events after the violation are marked only if they show how one of those acquires or grants ended.
 func (r *Recorder) markExcerpt(res *sim.Result) {
 	var cited []*Event
 	lastStep := res.Step
@@ -73,8 +73,9 @@ func (r *Recorder) markExcerpt(res *sim.Result) {
 	}
 }
 
-// markDiffering adds context for the events at which two runs diverged: it implicates their calls and marks their
-// connections' dials. It searches only up to event number last.
+// markDiffering helps explain a nondeterministic run, given the events that differed when the run was repeated. It
+// extends the excerpt with the call that each event belongs to and the dial that opened its connection. Both are found
+// by searching backward from the given event number.
 func (r *Recorder) markDiffering(differing []trace.Event, last int) {
 	for _, d := range differing {
 		r.implicateCall(last, d.Client, d.Op)
@@ -84,8 +85,10 @@ func (r *Recorder) markDiffering(differing []trace.Event, last int) {
 	}
 }
 
-// mark adds the numbered events to the excerpt, ignoring 0. For a reply read, it also marks the write, which shows
-// whether the reply was forged, and any earlier partial read of the same frame.
+// mark adds the events with the given numbers to the excerpt. Zeros are ignored.
+//
+// If an event is the client reading a reply, mark also adds the event that wrote the reply, because that shows whether
+// the reply was forged. If the reply arrived in pieces, the earlier partial read is added too.
 func (r *Recorder) mark(numbers ...int) {
 	for _, n := range numbers {
 		if n == 0 {
@@ -99,8 +102,8 @@ func (r *Recorder) mark(numbers ...int) {
 	}
 }
 
-// implicateLifecycles flags the lifecycles involved in the violation. f is nil if the failure is not tied to a specific
-// event.
+// implicateLifecycles flags the acquires and grants involved in the violation, so that all of their events are shown. f
+// is nil if the failure is not tied to a specific event.
 func (r *Recorder) implicateLifecycles(events, cited []*Event, f *trace.Failure) {
 	first := cited[0]
 	first.lifecycles.implicate()
@@ -126,8 +129,9 @@ func (r *Recorder) implicateLifecycles(events, cited []*Event, f *trace.Failure)
 			related = e.Causes
 		}
 		for _, n := range related {
-			// If the failure specifies only the related event's kind, the client event we found may be a coincidental
-			// match. Implicate it only if it has the same owner.
+			// If the failure does not say in which step the related event happened, findRelated had to guess, and may
+			// have picked an event from an unrelated call. In that case, accept a client event only if its owner ID
+			// matches the offending event's.
 			o := r.event(n)
 			if f == nil || f.RelatedStep != 0 || o.Node != "" || o.Owner != "" && o.Owner == first.Owner {
 				o.lifecycles.implicate()
@@ -153,8 +157,8 @@ func (r *Recorder) implicateLifecycles(events, cited []*Event, f *trace.Failure)
 	}
 }
 
-// implicateCall flags the lifecycle of the client's latest call with ID op, searching up to event number last. It does
-// nothing if op is 0.
+// implicateCall flags a call as involved in the violation. Operation IDs are reused, so it searches backward from the
+// given event number for the client's most recent call with that ID. It does nothing if op is 0.
 func (r *Recorder) implicateCall(last int, client int16, op trace.OpID) {
 	n := r.findLast(last, func(e *trace.Event) bool { return isCall(e.Kind) && e.Client == client && e.Op == op })
 	if op != 0 && n > 0 {
@@ -197,8 +201,8 @@ func (r *Recorder) waits(events []*Event) (all []wait) {
 	return all
 }
 
-// endsWait reports whether e ends the wait that began with from. An outcome ends a call's wait, and a reply ends a
-// request's wait.
+// endsWait reports whether e is the event that an earlier call or request was waiting for. A call waits for its
+// outcome, and a request waits for its reply.
 func endsWait(e, from *Event) bool {
 	if isCall(from.raw.Kind) {
 		return e.raw.Kind == trace.OutcomeReached && e.Client == from.Client && e.raw.Op == from.raw.Op
@@ -212,9 +216,11 @@ func endsWait(e, from *Event) bool {
 	return e.lifecycles.grant == from.lifecycles.grant
 }
 
-// markConnections marks the start and end of each connection that has a marked event. For clients cited in the
-// evidence, it also marks the reason the connection ended. If the evidence is a Close call, it includes the client's
-// last connection, because Close must wait for that connection to end.
+// markConnections adds the start and end of every connection that already appears in the excerpt. If a connection
+// belongs to a client named in the evidence, the events that caused it to end are added too.
+//
+// When the violation concerns a Close call, the client's last connection is always included, because Close must wait
+// for that connection to end.
 func (r *Recorder) markConnections(events, cited []*Event) {
 	used := map[int]bool{}
 	for _, e := range events {
@@ -244,8 +250,9 @@ func (r *Recorder) markConnections(events, cited []*Event) {
 	}
 }
 
-// markContext marks recent background events that affected the cited client in the lead-up to the violation but belong
-// to no acquire or grant. Examples include other dials, leader checks, leader hints, pauses and elections.
+// markContext adds background events to the excerpt to show what else was happening to the client shortly before the
+// violation. Background events do not belong to any acquire or grant. Examples include dials, leader checks, leader
+// hints, pauses and elections.
 func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Failure) {
 	first, last := cited[0], cited[len(cited)-1]
 	from := first.N
@@ -295,8 +302,8 @@ func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Fa
 	}
 }
 
-// isContext reports whether e is a background event that could affect any of its client's calls, or any client's calls
-// if e is not tied to a client. Frame events count only on the client side.
+// isContext reports whether e is a background event, such as a dial or an election, that could affect many calls rather
+// than one in particular. For messages, only the client's reads and writes qualify, not the server's.
 func (r *Recorder) isContext(e *Event) bool {
 	switch e.raw.Kind {
 	case trace.FrameWritten, trace.ReplyRead:
@@ -326,8 +333,9 @@ func (r *Recorder) isAltered(e *Event) bool {
 	return m.Origin != "" || len(r.event(m.Sent).raw.Data) > 0 && e.lifecycles == (lifecycles{})
 }
 
-// markFaultsInStep marks faults that affected a marked commit or connection event in the same step. It also marks any
-// altered bytes that such a fault made a node write instead of a normal reply.
+// markFaultsInStep adds the faults that directly affected events already in the excerpt. We assume that a fault
+// affected an event if both happened in the same step, either on the same connection or on the server. If the fault
+// altered a reply, the event that wrote the altered bytes is added too.
 func markFaultsInStep(events []*Event, waits []wait) {
 	type target struct {
 		step       int64
@@ -358,9 +366,11 @@ func markFaultsInStep(events []*Event, waits []wait) {
 	}
 }
 
-// markSwitches marks the latest goroutine preemptions in the clients cited in the evidence, or in all clients if none
-// is cited. There is no age limit, because the effects of a race can surface much later. A shrunk run contains only a
-// few preemptions anyway.
+// markSwitches adds the last few goroutine preemptions to the excerpt. It considers only the clients named in the
+// evidence, or all clients if the evidence names none.
+//
+// Even old preemptions are included, because a race can cause a failure much later. They add little noise, since
+// shrinking leaves only a few preemptions in a run.
 func markSwitches(events, cited []*Event) {
 	const switchesMax = 8
 	anyClient := !slices.ContainsFunc(cited, func(e *Event) bool { return e.Client != "" })

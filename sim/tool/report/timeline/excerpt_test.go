@@ -190,7 +190,7 @@ func TestExcerptReachesBack(t *testing.T) {
 	}
 }
 
-// A fault counts if it strikes the connection while the request waits, and not if it strikes another.
+// A fault is shown if it affects the connection on which the request is waiting, but not if it affects another one.
 func TestExcerptHasFaultsOfItsConnection(t *testing.T) {
 	r := NewRecorder(nil)
 	s := script{emit: start(r)}
@@ -285,8 +285,8 @@ func TestExcerptOfDifference(t *testing.T) {
 		}
 
 		shown, cited := stepsOf(r.Timeline(&sim.Result{
-			Verdict: sim.Violation, Property: adapter.PropertyDeterminism, Step: first.Step, Evidence: []string{"differ"},
-			Failure: &trace.Failure{Differing: []trace.Event{first, second}},
+			Verdict: sim.Violation, Property: adapter.PropertyDeterminism, Step: first.Step,
+			Evidence: []string{"differ"}, Failure: &trace.Failure{Differing: []trace.Event{first, second}},
 		}))
 		require.Equal(t, []int64{2, 3, 4}, shown)
 		require.Equal(t, []int64{4}, cited)

@@ -7,16 +7,16 @@ import (
 	"ticketing/model/trace"
 )
 
-// A lifecycle groups the events of one acquire or one grant. For an acquire, these are the call, its frames, the
-// server's commits, the replies and the outcome. For a grant, they are the events that carry its token and the calls
-// that release it.
+// A lifecycle groups the events that belong to one acquire or one grant. An acquire's lifecycle includes the call, its
+// requests, the server's actions and replies, and the outcome. A grant's lifecycle includes every event that mentions
+// its fencing token and every call that releases it.
 type lifecycle struct {
 	ended      bool // the acquire has returned, or the server has freed the lock
 	implicated bool // the acquire or grant is involved in the violation
 }
 
-// lifecycles holds the acquire and grant lifecycles that an event belongs to. Either may be nil. A commit, reply or
-// outcome that grants a lock belongs to both, which links the acquire to its grant.
+// lifecycles identifies the acquire and the grant that an event belongs to. Either field may be nil. An event that
+// grants a lock, such as a "granted" reply, has both fields set and so links the acquire to the resulting grant.
 type lifecycles struct{ acquire, grant *lifecycle }
 
 func (l lifecycles) implicated() bool {
@@ -99,9 +99,11 @@ func (x *lifecycleIndex) add(e *trace.Event) (l lifecycles) {
 	return l
 }
 
-// grant returns the lifecycle of the grant that e refers to. Grants are indexed by lock and token, because a forged
-// reply can pair a token with an unrelated lock. They are also indexed by token alone, because outcomes do not name a
-// lock and a frame may name an unknown one.
+// grant returns the lifecycle of the grant that e refers to, creating it if necessary.
+//
+// Grants are normally looked up by both lock and token, because a forged reply can reuse a token from a different lock.
+// However, some events do not identify a lock: a call's outcome carries only the token, and a frame may contain an
+// unknown key. To handle these events, each grant is also indexed by its token alone.
 func (x *lifecycleIndex) grant(e *trace.Event) *lifecycle {
 	l := cmp.Or(x.grants[grantKey{e.Key, e.Token}], &lifecycle{})
 	x.grants[grantKey{e.Key, e.Token}] = l

@@ -35,8 +35,8 @@ func (r *Recorder) Log(line trace.LogLine) {
 	}
 }
 
-// limitLog counts e if it is a log line, and periodically trims the log to keep fewer than twice [LogLinesMax] lines in
-// memory.
+// limitLog bounds the memory used by client logs. It counts the events that are log lines and trims the log after every
+// [LogLinesMax] lines, so the log never grows beyond twice that size.
 func (r *Recorder) limitLog(e *trace.Event) {
 	if e.Kind != trace.ClientLogged {
 		return
@@ -72,8 +72,8 @@ func logLine(e *trace.Event) Event {
 	return v
 }
 
-// markLog marks the log lines to show in a counterexample: the last few that the clients involved printed before the
-// failure.
+// markLog selects the log lines to show in a counterexample. It picks the last few lines printed before the failure,
+// ignoring clients that were not involved.
 func (r *Recorder) markLog(res *sim.Result) {
 	r.timeline.Run.LogDropped = r.log.dropped
 	if res.Verdict == sim.Pass {

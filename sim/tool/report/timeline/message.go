@@ -31,8 +31,9 @@ func (c *Connection) stream(toNode bool) *stream {
 	return &c.replies
 }
 
-// trackMessage creates or updates the message written or read by e, which is event number n. It returns the message, or
-// nil if there is none.
+// trackMessage follows a message from sender to receiver. It creates a Message when an event writes one, and updates it
+// when a later event reads it. n is the event's number. The result is nil if the event does not involve a known
+// message.
 func (r *Recorder) trackMessage(e *trace.Event, c *Connection, n int) *Message {
 	t := &r.timeline
 	s := c.stream(e.Kind != trace.ReplyWritten && e.Kind != trace.ReplyRead)
@@ -95,8 +96,8 @@ func (r *Recorder) origin(e *trace.Event, c *Connection) string {
 	n := r.index.inStep(r.index.commit(e))
 	// Releasing an unknown key leaves no commit in the trace, so the token's latest event is the server's read.
 	if n == 0 || r.event(n).raw.Kind == trace.RequestRead {
-		// With no commit to compare against, assume that a well-formed reply is genuine unless it is the first one
-		// after a Byzantine fault.
+		// The trace has no server action to compare this reply with, so we have to guess. Treat the reply as forged if
+		// it is malformed or is the first reply after a Byzantine fault.
 		last := r.index.inStep(c.lastFault)
 		forged := last > 0 && r.event(last).raw.Fault.In(fault.Byzantine) && !r.replied[last]
 		if e.Frame != wire.OpNone && !forged {
@@ -130,8 +131,8 @@ func (r *Recorder) trackArrival(e *trace.Event, c *Connection) {
 	}
 }
 
-// deliver records that the bytes of s up to offset end have arrived. It assigns fate to each newly completed message; a
-// later read overrides that fate.
+// deliver records that the stream's bytes have arrived up to the given offset. It sets the Fate field of each message
+// that has now arrived in full. If the receiver later reads the message, trackMessage changes the field to Read.
 func (r *Recorder) deliver(s *stream, end uint64, fate Fate) {
 	s.arrived = end
 	for ; s.next < len(s.spans) && s.spans[s.next].end <= s.arrived; s.next++ {
@@ -141,7 +142,7 @@ func (r *Recorder) deliver(s *stream, end uint64, fate Fate) {
 	}
 }
 
-// fateNotes holds the note to append to a message's write event for each abnormal fate.
+// fateNotes describes each way in which a message can go unread. The note is appended to the event that wrote it.
 var fateNotes = map[Fate]string{
 	Ignored:  "it arrives but is not read",
 	Late:     "it arrives after the client has closed the connection",
@@ -151,9 +152,11 @@ var fateNotes = map[Fate]string{
 	InFlight: "it is still in flight at the end of the run",
 }
 
-// finishMessages assigns a fate to each message that never fully arrived and notes abnormal fates in the event text. A
-// crashed run does not report which bytes were in flight, so its messages count as lost only if their connection ended
-// or suffered a fault.
+// finishMessages decides whether each undelivered message was lost, cut short or still in flight when the run ended.
+// For every message that was not delivered normally, it adds a note to the event that wrote it.
+//
+// If the run crashed, we do not know which bytes were still in flight. In that case, a message counts as lost only if
+// its connection ended or suffered a fault.
 func (r *Recorder) finishMessages(crashed bool) {
 	t := &r.timeline
 	for _, c := range t.Connections {

@@ -180,8 +180,8 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	return t
 }
 
-// neededEarlier reports, for each event in r.earlier, whether it is needed to explain the failure. It finds out by
-// analyzing all retained events with a scratch Recorder.
+// neededEarlier reports which of the events in r.earlier are needed to explain the failure. To find out, it builds a
+// temporary timeline from all buffered events and checks which ones the explanation uses.
 func (r *Recorder) neededEarlier() []bool {
 	if r.result.Verdict == sim.Pass || len(r.earlier) == 0 {
 		return nil
@@ -226,8 +226,8 @@ func lockName(index int16, key string) Name {
 	return name
 }
 
-// History returns the recorded calls and returns. Call it only after the run ends. The history is incomplete if
-// Config.EventsFrom was set.
+// History returns the history of the run's operations. It must not be called until the run has ended. The history is
+// incomplete if Config.EventsFrom was set.
 func (r *Recorder) History() *model.History {
 	r.history.Stop(r.now)
 	return r.history.History()
@@ -255,8 +255,9 @@ func (r *Recorder) observe(raw trace.Event) {
 	case e.Kind == trace.BytesArrived, e.Kind == trace.BytesReceived:
 		r.trackArrival(e, c)
 	case e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease:
-		// If a token is released both as an orphan and by a caller on the same connection, attribute the first frame to
-		// the client itself, because orphan releases are written first (rule order).
+		// The same token can be released twice on one connection: once by a caller, and once by the client itself to
+		// clean up an orphaned grant. The client sends its own releases first (rule order), so do not attribute the
+		// first frame to the caller.
 		if x.get(lastOrphan, e.Client, e.Token) > 0 && !slices.Contains(c.orphans, e.Token) {
 			c.orphans = append(c.orphans, e.Token)
 			e.Op = 0
@@ -352,8 +353,8 @@ func (r *Recorder) addToLegend(short, full string) {
 	}
 }
 
-// connection returns e's connection, adding it if it is new. If e has no connection, it returns a placeholder with ID
-// 0.
+// connection returns the Connection on which e occurred, adding it to the timeline if necessary. If the event does not
+// involve a connection, the result is a placeholder whose ID is 0.
 func (r *Recorder) connection(e *trace.Event) *Connection {
 	if e.Conn == 0 {
 		return &Connection{}

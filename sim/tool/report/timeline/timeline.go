@@ -19,16 +19,16 @@
 // chronologically. This package's types document the fields; empty fields are omitted. Readers should ignore unknown
 // fields and line types.
 //
-// Client log lines are details of kind "client-logged". With "ticketsim run --stacks", "stacks" lines follow the
-// evidence.
+// Client log output appears as "detail" lines of kind "client-logged". If ticketsim is run with --stacks, goroutine
+// stacks appear as "stacks" lines after the evidence.
 //
-// For a long run, the output contains only an [Excerpt] plus any earlier events relevant to the failure. With
-// "ticketsim run --trace", the full trace is appended as details.
+// For a long run, the output contains only an [Excerpt] plus any earlier events relevant to the failure. If ticketsim
+// is run with --trace, the full trace is appended as "detail" lines.
 //
-// Clients, callers, nodes, locks, owners and tokens are strings even when they look like numbers, since a token can
-// exceed 2^53. Events, connections and messages are numbered from 1. These numbers serve only as cross-references
-// within a timeline; text and HTML output identify events by step. Event text abbreviates long names, and the run's
-// legend lists the full names.
+// Tokens are encoded as strings, because they can exceed 2^53 and would lose precision as JSON numbers. The IDs of
+// clients, callers, nodes, locks and owners are strings too. Events, connections and messages are numbered from 1.
+// These numbers serve only as cross-references within a timeline; the text and HTML formats identify events by step.
+// Long names are abbreviated in event text and spelled out in the run's "legend" field.
 package timeline
 
 import (
@@ -172,10 +172,10 @@ type Message struct {
 	For        string `json:"for,omitempty"`    // on whose behalf a request is sent, such as "caller 0 of client 0"
 }
 
-// Fate is what happened to a message.
+// Fate is the delivery status of a message.
 type Fate string
 
-// The fates of a message.
+// Possible values of Fate.
 const (
 	Read     Fate = "read"
 	Ignored  Fate = "ignored"   // arrived, but the receiver did not read it

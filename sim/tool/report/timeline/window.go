@@ -6,13 +6,13 @@ import (
 	"ticketing/model/trace"
 )
 
-// StepsMax is the maximum number of steps for which a timeline keeps every event. In a longer run, these are the steps
-// leading up to the failure, or the final steps if the run passed. Earlier events are kept only if they help explain
-// the failure.
+// StepsMax is the maximum number of steps that a timeline records in full. For a longer run, the timeline covers the
+// steps leading up to the failure, or the final steps if the run passed. Earlier events are kept only if they help
+// explain the failure.
 const StepsMax = 4000
 
-// earlierMax limits how many events a Recorder retains from before the latest StepsMax steps. At the limit, they use
-// about 30 MB.
+// earlierMax limits how many older events a Recorder buffers in addition to the last StepsMax steps. A full buffer
+// takes about 30 MB.
 const earlierMax = 1 << 17
 
 // A window buffers the trace events that may be needed to build a timeline.
@@ -34,8 +34,8 @@ func (w *window) add(e stamped) {
 	w.slide(2 * StepsMax) // slide in batches to amortize the cost of copying
 }
 
-// slide moves all but the last StepsMax steps from w.recent to w.earlier, dropping most details. It does nothing unless
-// w.recent spans more than limit steps.
+// slide moves events that are more than StepsMax steps old from w.recent to w.earlier, discarding most minor events
+// along the way. It does nothing until the number of steps in w.recent exceeds the given limit.
 func (w *window) slide(limit int64) {
 	last := len(w.recent) - 1
 	if last <= 0 || w.recent[last].Step-w.recent[0].Step <= limit {
@@ -59,8 +59,9 @@ func (e *stamped) isArrival() bool {
 	return e.Kind == trace.BytesArrived || e.Kind == trace.BytesReceived
 }
 
-// evict drops the oldest quarter of w.earlier. Because a lease or connection can last for any number of steps, it keeps
-// events that belong to a still-active acquire, grant or connection, up to half of that quarter.
+// evict frees space by dropping the oldest quarter of w.earlier. It spares events whose acquire, grant or connection is
+// still active, because these can be relevant no matter how old they are. To ensure that space is freed, at most half
+// of the candidate events are spared.
 func (w *window) evict() {
 	const quarter = earlierMax / 4
 	index := newLifecycleIndex()

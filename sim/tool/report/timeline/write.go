@@ -14,8 +14,9 @@ import (
 // maxTextEvents is the event count above which Text shows only the events relevant to the failure.
 const maxTextEvents = 200
 
-// Text formats the numbered events like [Timeline.WriteText], but wraps long lines. If there are more than 200 events,
-// it shows only those relevant to the failure. The last log lines before the failure are interleaved with the events.
+// Text returns the timeline as text, omitting minor events. It uses the same format as [Timeline.WriteText], but wraps
+// long lines. If there are more than 200 events, only those relevant to the failure are shown. The last few log lines
+// before the failure are interleaved with the events.
 func (t *Timeline) Text() string {
 	events := t.Select(func(e *Event) bool { return e.N > 0 })
 	isShort := len(events) <= maxTextEvents
@@ -34,8 +35,8 @@ func (t *Timeline) Text() string {
 // heading names the columns of Event.Line.
 const heading = " step     time (s)  event"
 
-// WriteText writes a heading followed by each event's [Event.Line]. It then lists the actual key of every lock that
-// appeared under an abbreviated name. It writes nothing if there are no events. Write errors are ignored.
+// WriteText writes the events as a table, one [Event.Line] per row. If any lock names were abbreviated, their full keys
+// are listed below the table. WriteText writes nothing if there are no events, and it ignores write errors.
 func (t *Timeline) WriteText(w io.Writer, events iter.Seq[*Event]) {
 	t.write(w, events, func(e *Event) string { return e.Line() + "\n" })
 }

@@ -59,11 +59,11 @@ func (p *Process) dial(id trace.ConnID, addr string) {
 	p.effects = append(p.effects, adapter.Effect{Kind: adapter.Dial, Conn: id, Addr: addr})
 }
 
-// write offers data to the network. It returns the number of bytes accepted, or -1 if the connection is closed or
-// broken, and how long to preempt the sending thread afterward.
+// write offers data to the network and returns the number of bytes accepted, or -1 if the connection is closed or
+// broken. It also returns how long the sending thread should pause afterward.
 //
 // All bytes accepted on a connection in one step are merged into a single Write effect. The effect is emitted even if
-// it is empty, because the resulting Wrote input signals when to retry.
+// no bytes were accepted, because the simulator answers it with a Wrote input, which tells the process to try again.
 func (p *Process) write(id trace.ConnID, data []byte) (n int, pause trace.Time) {
 	c := p.conns[id]
 	if c == nil || c.closed || c.broken {
@@ -91,7 +91,9 @@ func (p *Process) write(id trace.ConnID, data []byte) (n int, pause trace.Time) 
 // noteRead records that the process read from a connection while one of its threads was preempted. It emits at most one
 // Read effect per connection per step.
 func (p *Process) noteRead(id trace.ConnID) {
-	noted := slices.ContainsFunc(p.effects, func(e adapter.Effect) bool { return e.Kind == adapter.Read && e.Conn == id })
+	noted := slices.ContainsFunc(p.effects, func(e adapter.Effect) bool {
+		return e.Kind == adapter.Read && e.Conn == id
+	})
 	if c := p.conns[id]; c != nil && !c.closed && !noted {
 		p.effects = append(p.effects, adapter.Effect{Kind: adapter.Read, Conn: id})
 	}

@@ -75,8 +75,9 @@ func (l *link) start(config *Config) (err error) {
 	return err
 }
 
-// withFixedAddresses calls start with address space randomization disabled for new processes, because programs may hash
-// or sort by address. This is best effort: some containers forbid it, and most programs are deterministic anyway.
+// withFixedAddresses runs the given function with address space randomization disabled for any process it starts.
+// Random addresses would make a program nondeterministic if it hashes or sorts pointers. Errors are ignored, because
+// some containers forbid this setting and most programs do not need it.
 func withFixedAddresses(start func()) {
 	const query, addrNoRandomize = 0xffffffff, 0x40000
 	runtime.LockOSThread()
@@ -215,8 +216,9 @@ func (l *link) close() {
 	}
 }
 
-// reap waits for the orphaned members of a killed process group, which this process adopted as a subreaper. Otherwise,
-// every run would leave a zombie in containers that have no init process.
+// reap waits for the remaining members of a killed process group. This process is a subreaper, so they become its
+// children when their parents die. Without this cleanup, every run would leave a zombie behind in a container that has
+// no init process.
 func reap(group int) {
 	for {
 		if _, err := unix.Wait4(-group, nil, 0, nil); err != nil && err != unix.EINTR {

@@ -25,22 +25,22 @@ var nextThread = choice.Label{Stream: choice.Schedule, Name: "process.thread"}
 // Config describes a process.
 type Config struct {
 	Library string // from [Library]
-	// Argv is the command and its arguments. If the command is a script, the simulated program is whichever one
-	// inherits both stdin and stdout.
+	// Argv is the command and its arguments. If the command is a script that starts several programs, only a program
+	// that inherits both stdin and stdout is simulated.
 	Argv   []string
 	Seed   uint64        // determines the program's random numbers
 	Source choice.Source // picks the thread that runs next; if nil, threads take turns
 	// Reserve is [adapter.Setup.Reserve]. If it is nil, the network must accept every write in full.
 	Reserve func(conn trace.ConnID, size int) (accepted int, pause trace.Time)
-	// Used, if not nil, is called with each path the program opens for reading or stats, exactly as the program wrote
-	// it. Directories are reported only for Java, which searches them for classes.
+	// Used, if not nil, is called whenever the program opens a file for reading or calls stat on it. The path is passed
+	// exactly as the program gave it. Directories are reported only for Java, which searches them for classes.
 	Used func(path string)
 
 	cpuMax time.Duration // replaces stepCPUMax in tests
 }
 
-// Output describes what a process did in one step, even a failed step. The slices are valid until the next step, but
-// each effect's Data remains valid indefinitely.
+// Output describes what a process did in one step. It is filled in even if the step failed. The slices are valid until
+// the next step, but each effect's Data remains valid indefinitely.
 type Output struct {
 	Effects []adapter.Effect // dials, writes, closes, and any reads made during a preemption
 	Lines   []string         // complete stdout lines, without newlines

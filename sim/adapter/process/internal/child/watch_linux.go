@@ -17,9 +17,10 @@ const (
 	clockTick     = 10 * time.Millisecond // the unit of CPU time in procfs
 )
 
-// A watchdog detects a step that never finishes, either because the process is spinning or because it is blocked. Real
-// time controls only when samples are taken. A slow machine causes no false alarms, because a process waiting for a CPU
-// or disk uses no CPU time and does not count as asleep.
+// A watchdog detects a step that never finishes because the process is spinning or blocked.
+//
+// It periodically samples the process's CPU time and thread states instead of using a timeout, so a slow machine causes
+// no false alarms. A process that is waiting for a CPU or disk counts as neither spinning nor blocked.
 type watchdog struct {
 	pid, group int
 	cpuMax     time.Duration
@@ -69,8 +70,8 @@ func (w *watchdog) check() error {
 	return nil
 }
 
-// explainBlock uses procfs to describe why a process group is blocked. It inspects the whole group, because a shell
-// that loaded the preload library may have started a program that did not.
+// explainBlock uses procfs to describe why a process group is blocked. One possible cause is a program that runs
+// without the preload library. That program may be a child of the shell, so every process in the group is inspected.
 func (w *watchdog) explainBlock() error {
 	var waits []string
 	_, threads := sampleGroup(w.group)

@@ -10,9 +10,10 @@
 //	< ret OP granted TOKEN [MS]       MS is the grant's remaining validity in milliseconds, as the client reports it
 //
 // OP is a decimal call number that is never reused. Calls run concurrently. The driver exits when stdin reaches EOF.
-// OUTCOME is the name of a [trace.Outcome], or "crashed". "timed-out" maps to [trace.Expired], because the timeout may
-// come from the client's own timer. An outcome may be followed by a colon and a [trace.Cause], as in
-// "failed:cancelled".
+//
+// OUTCOME is either "crashed" or the name of a [trace.Outcome]. It may be followed by a colon and a [trace.Cause], as
+// in "failed:cancelled". The name "timed-out" maps to [trace.Expired], because the timeout may come from the client's
+// own timer rather than from the server.
 //
 // All other lines on stdout, and everything on stderr, go to the client's log.
 //

@@ -6,12 +6,13 @@ import (
 	"ticketing/client/demux"
 )
 
-// FullRetries returns the number of attempts the "full" guest allows a client.Retry under the given options, and the
-// longest pause between attempts. The simulator sees all attempts as a single call, so the host adds this pause to the
-// guest's slack.
+// FullRetries returns the retry limits of the "full" guest: the maximum number of attempts and the longest pause
+// between them.
 //
-// A large slack weakens the timing checks, so most runs allow only one retry after a short pause. The default of ten
-// attempts is used only in runs with the smallest tables, where acquires are rejected most often.
+// The simulator sees all attempts as a single call, so a pause makes the client look slow. The host compensates by
+// adding the longest pause to the client's allowed reaction time (its slack). Because this weakens the timing checks,
+// most runs allow only one retry after a short pause. The default of ten attempts is used only when MaxAcquires is very
+// small, because that is when retries are needed most often.
 func FullRetries(tuning *demux.Options) (attempts int, longestPause time.Duration) {
 	if 1 <= tuning.MaxAcquires && tuning.MaxAcquires <= 2 {
 		return 10, 1500 * time.Millisecond

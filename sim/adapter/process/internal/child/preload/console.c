@@ -25,9 +25,9 @@ static bool has_protocol(const struct iovec *part) {
 void console_prepare(int fd, const struct iovec *parts, int count) {
     if (!self || (fd != STDOUT_FILENO && fd != STDERR_FILENO) || sock_of(fd)) return;
 
-    // Node.js makes both pipes non-blocking, so switch them back. Otherwise a write's result would depend on how
-    // quickly the host drains the pipe, and no event would signal that the pipe is writable again. Blocking is safe
-    // because the host keeps reading throughout the step.
+    // Node.js makes stdout and stderr non-blocking, so restore blocking mode. A non-blocking write could fail depending
+    // on how quickly the host drains the pipe, and nothing would wake the program to retry it. Blocking is safe because
+    // the host keeps reading throughout the step.
     int flags = fcntl(fd, F_GETFL);
     if (flags >= 0 && flags & O_NONBLOCK) fcntl(fd, F_SETFL, flags & ~O_NONBLOCK);
 

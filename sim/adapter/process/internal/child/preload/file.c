@@ -1,5 +1,5 @@
-// Hooks for opening files. Files that describe the machine get simulated contents. Other files can be reported to the
-// host.
+// Hooks for opening files. Files that describe the machine, such as /proc/cpuinfo, get simulated contents. On request,
+// the hooks also tell the host which other files the program reads, so that the host can hash the program's code.
 #include "preload.h"
 
 #include <dirent.h>
@@ -81,8 +81,8 @@ static ssize_t read_random(void *file, char *buffer, size_t size) { return rando
 
 static int close_random(void *file) { return fclose(file); }
 
-// Reads inside stdio bypass the hooks, so wrap any stream opened on a random device in a stream that returns simulated
-// bytes.
+// with_simulated_randomness wraps a stream opened on /dev/random or /dev/urandom so that it returns simulated bytes.
+// Hooking read() is not enough, because stdio's internal reads bypass the hooks.
 static FILE *with_simulated_randomness(FILE *file) {
     if (!file || !is_random_device(fileno(file))) return file;
     FILE *wrapper = fopencookie(file, "r", (cookie_io_functions_t){.read = read_random, .close = close_random});

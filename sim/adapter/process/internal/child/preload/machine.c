@@ -5,9 +5,9 @@
 #include <signal.h>
 #include <sys/sysinfo.h>
 
-// The simulated process ID is derived from the seed, because programs use it to seed random number generators and to
-// name files. It is higher than any ID the kernel can assign. Thread IDs count up from it, and the parent's ID is
-// PID_MIN.
+// Programs use their process ID in random seeds and file names, so the real ID is replaced with one derived from the
+// simulation's seed. Simulated IDs start at PID_MIN, above any ID the kernel can assign. PID_MIN itself is the parent's
+// ID, and thread IDs count up from the process ID.
 enum { PID_MIN = 1 << 22 };
 
 #define MEMORY (8L << 30)
@@ -34,9 +34,9 @@ HOOK pid_t gettid(void) { return simulated() ? process_id + thread_number() : RE
 
 HOOK int kill(pid_t pid, int signal) { return REAL(kill)(real_pid(pid), signal); }
 
-// Runtimes choose their garbage collector, pool sizes and heap size based on the CPU count and available memory, so
-// both are fixed. Reporting a single CPU also discourages spinning on locks. file.c simulates the matching files in
-// /proc and /sys.
+// The hooks below report the same CPU count and memory size on every machine, because runtimes use these values to
+// choose a garbage collector and to size their pools and heaps. Reporting a single CPU also discourages spinning on
+// locks. See file.c for the corresponding files in /proc and /sys.
 
 HOOK int sched_getaffinity(pid_t pid, size_t size, cpu_set_t *set) {
     PASS_THROUGH(sched_getaffinity, pid, size, set);

@@ -260,9 +260,11 @@ HOOK int getsockopt(int fd, int level, int name, void *value, socklen_t *size) {
     return copy_number(value, size, r ? r->initial : 0);
 }
 
-// Most requests, such as FIONREAD and FIONBIO, work correctly on the underlying Unix socket. Three always return 0
-// instead: SIOCOUTQ would count the library's padding (see socket.c) as unsent data, and SIOCOUTQNSD and SIOCATMARK
-// require a real TCP socket.
+// Most ioctl requests, such as FIONREAD and FIONBIO, can be forwarded to the underlying Unix socket. The following
+// cannot, so they always report 0:
+//
+//   - SIOCOUTQ would count the library's padding (see socket.c) as unsent data.
+//   - SIOCOUTQNSD and SIOCATMARK require a real TCP socket.
 HOOK int ioctl(int fd, unsigned long request, ...) {
     va_list list;
     va_start(list, request);

@@ -12,8 +12,8 @@
 // may_block reports whether a call on fd with the given MSG_ flags can block.
 bool may_block(int fd, int flags) { return !(flags & MSG_DONTWAIT) && !(fcntl(fd, F_GETFL) & O_NONBLOCK); }
 
-// wait_fd waits for events on fd as a blocking read or write does. If the deadline or a signal comes first, it returns
-// false and sets errno to EAGAIN or EINTR.
+// wait_fd blocks until fd is ready for the given events. On failure, it returns false and sets errno as a blocking read
+// or write would: to EAGAIN if the deadline passed, or to EINTR if a signal arrived.
 bool wait_fd(int fd, short events, int64_t deadline) {
     int ready;
     do {
@@ -98,8 +98,8 @@ static bool await_input(int fd, int flags) {
 
     // Reading a regular file must not affect the schedule, because runtimes read different files on different machines.
     if (is_file(fd)) return true;
-    // With no other threads, the data must come from another process, as when a shell reads a command's output. Let the
-    // read block in real time.
+    // If the program has only one thread, the data must come from another process, as when a shell reads a command's
+    // output. That process is not simulated, so let the read block in real time.
     if (fd != STDIN_FILENO && thread_alone()) return true;
     return wait_fd(fd, POLLIN, NEVER);
 }
@@ -156,8 +156,8 @@ HOOK ssize_t recv(int fd, void *buffer, size_t size, int flags) {
     return recvfrom(fd, buffer, size, flags, NULL, NULL);
 }
 
-// Reads inside stdio bypass the hooks, so wait for input beforehand. The host writes whole lines, so it is enough to
-// wait for the first byte.
+// await_line waits until a line can be read from stdin without blocking. This must happen before calling into stdio,
+// whose internal reads bypass the hooks. The host writes whole lines, so it is enough to wait for the first byte.
 static void await_line(FILE *file) {
     if (file != stdin || !self) return;
     spin_end();

@@ -21,19 +21,20 @@ WEAK int RAND_set_rand_method(const void *method);
 // runtime_is_java reports whether the program is the Java launcher.
 bool runtime_is_java(void) { return JLI_Launch; }
 
-// runtime_lateness returns how far a timed wait overshoots its deadline. Ruby sleeps until the clock is strictly past
-// the deadline, so without an overshoot, every sleep would end in a busy loop.
+// runtime_lateness returns how many nanoseconds past its deadline a timed wait should end. Ruby keeps retrying a sleep
+// until the clock is strictly past the deadline, so waking it exactly on time would cause a busy loop.
 int64_t runtime_lateness(void) { return ruby_init ? 1 : 0; }
 
-// runtime_exit_rounds returns the number of thread-local destructor rounds in which an exiting thread can safely call
-// glibc. ThreadSanitizer discards its per-thread state in the last round, after which calls such as realloc crash.
+// runtime_exit_rounds returns how many rounds of thread-local destructors can safely call glibc. An exiting thread runs
+// its destructors in several rounds. ThreadSanitizer discards the thread's state in the last round, after which calls
+// such as realloc crash.
 int runtime_exit_rounds(void) { return PTHREAD_DESTRUCTOR_ITERATIONS - (__tsan_init ? 1 : 0); }
 
 // JVM options for deterministic runs:
 //
-//   - Disable the JIT compiler. It competes with the program's threads at times that depend on loop counts, and thus on
-//     details such as path lengths.
-//   - Ignore container limits, so that machine.c determines the garbage collector and heap size.
+//   - Disable the JIT compiler, whose background threads would make the schedule irreproducible. Compilation is
+//     triggered by loop counts, which can change with something as minor as the length of a file path.
+//   - Ignore container limits, so that the JVM configures itself for the CPUs and memory reported by machine.c.
 //   - Disable UsePerfData, which would leave files in /tmp.
 //   - Disable the safepoint timer, which would restart after every garbage collection.
 #define JAVA_OPTIONS \
@@ -49,17 +50,19 @@ static void put_first(const char *variable, const char *ours) {
     free(options);
 }
 
-// AddressSanitizer refuses to start unless its shared library is loaded first, in case another library shadows its
-// hooks. The check is safe to disable, because this library forwards calls to those hooks.
+// AddressSanitizer normally insists on being the first library loaded, so that no other library can intercept calls
+// meant for it. This library is loaded earlier but forwards those calls, so the check is safe to disable.
 #define ASAN_OPTIONS "verify_asan_link_order=0"
 
 // ThreadSanitizer cannot see the scheduler's synchronization. Without this option, it would report a race whenever two
 // threads pass the same internal buffer to glibc, even though they take turns.
 #define TSAN_OPTIONS "ignore_interceptors_accesses=1"
 
-// Sanitizers read their options before this library initializes, so the options are supplied in two ways. The
-// environment variables work when they are inherited from the driver's shell, but the command may overwrite them. The
-// functions below cover that case, but the program may override them with its own definitions.
+// Sanitizers read their options before this library initializes, so calling setenv in the same process is too late. The
+// options reach them by two other routes, each of which can fail on its own:
+//
+//   - The program inherits them from the shell that starts it, unless the command overwrites the variables.
+//   - The functions below return them as defaults, unless the program defines its own versions.
 
 HOOK const char *__asan_default_options(void) { return ASAN_OPTIONS; }
 
@@ -72,9 +75,13 @@ static void set_up_dotnet(void) {
     setenv("DOTNET_GCgen0size", "4000000", false); // 64 MiB, in hex. The default depends on the CPU's cache size.
 }
 
-// Disable V8's background and timer-driven compilation and garbage collection. Their timing depends on heap usage,
-// which varies with details such as path lengths. No flag disables the timer that follows a full collection, so
-// postpone the first full collection until the heap reaches 1 GiB. These flags are not allowed in NODE_OPTIONS.
+// set_up_node stops V8 from compiling code or collecting garbage in the background or on a timer. The timing of that
+// work is not reproducible, because it depends on heap usage, which changes even with the length of a file path.
+//
+// V8 also starts a timer after each full collection, and no flag turns that timer off. As a workaround, full
+// collections are postponed until the heap reaches 1 GiB.
+//
+// The flags are set through V8's API because NODE_OPTIONS does not accept them.
 static void set_up_node(void) {
     v8_set_flags("--single-threaded --no-memory-reducer --no-incremental-marking --initial-old-space-size=1024");
     v8_set_flags("--no-minor-gc-task"); // The task would wake the event loop and change the schedule.
@@ -83,8 +90,8 @@ static void set_up_node(void) {
 
 static bool is_dotnet;
 
-// runtime_is_dotnet reports whether the program runs on .NET. That runtime is loaded late, so it is detected by its
-// thread names.
+// runtime_is_dotnet reports whether the program runs on .NET. Unlike other runtimes, .NET is loaded after the program
+// starts, so it is recognized by its thread names rather than its symbols.
 bool runtime_is_dotnet(void) { return is_dotnet; }
 
 // Names of the threads involved in garbage collection in Java, .NET and Node.js. The kernel truncates names to 15
@@ -102,8 +109,9 @@ static void recognize(struct thread *t, const char *name) {
     if (strcmp(name, ".NET DebugPipe") == 0) die("the .NET debugger is enabled; set DOTNET_EnableDiagnostics=0");
     if (strcmp(name, ".NET Finalizer") == 0) {
         is_dotnet = true;
-        // The finalizer thread runs a calibration loop that grows exponentially until two clock reads differ by more
-        // than a microsecond. Make each read take slightly longer than that.
+        // The finalizer thread times a calibration loop, repeating it with more and more iterations until it takes over
+        // a microsecond. Computation takes no virtual time, so make each clock read take slightly longer than a
+        // microsecond to end the calibration.
         thread_pace(t)->reading_cost = 1100;
     }
 }
@@ -114,9 +122,9 @@ HOOK int pthread_setname_np(pthread_t id, const char *name) {
     return REAL(pthread_setname_np)(id, name);
 }
 
-// OpenSSL's random number generator must be replaced, because it mixes in memory addresses that depend on the length of
-// the program's path. Hooks would not work: Node.js bundles its own OpenSSL, and .NET looks up OpenSSL's functions with
-// dlsym.
+// OpenSSL's random numbers are not reproducible, because its generator mixes in memory addresses that vary with the
+// length of the program's path. The code below installs a replacement generator through OpenSSL's API. Hooking
+// OpenSSL's functions would not work, because Node.js bundles its own copy and .NET looks them up with dlsym.
 
 static int openssl_bytes(unsigned char *buffer, int size) { return size >= 0 && getrandom(buffer, size, 0) == size; }
 
@@ -129,9 +137,11 @@ static const struct {
 
 static int count_loads(struct dl_phdr_info *info, size_t size, void *unused) { return info->dlpi_adds; }
 
-// runtime_notice_openssl replaces OpenSSL's random number generator if OpenSSL was loaded since the last call. It runs
-// just before any read-write lock is acquired. This is early enough, because OpenSSL acquires such a lock before
-// choosing a generator, and it cannot deadlock, because OpenSSL holds no locks the first time.
+// runtime_notice_openssl replaces OpenSSL's random number generator if OpenSSL was loaded since the last call.
+//
+// It is called whenever the program is about to acquire a read-write lock. OpenSSL acquires such a lock before choosing
+// a generator, so the replacement is installed in time. Calling into OpenSSL here cannot deadlock, because OpenSSL has
+// not acquired any locks yet.
 void runtime_notice_openssl(void) {
     static const char *const names[] = {"libcrypto.so.3", "libcrypto.so.1.1"};
     static bool replaced;
@@ -159,8 +169,9 @@ void runtime_init(void) {
     if (v8_set_flags && v8_version) set_up_node();
 }
 
-// The stack is aligned to this size before main runs. Otherwise the arguments and environment, which live on the stack,
-// would shift the addresses of local variables, and Ruby seeds its random number generator from such an address.
+// The stack is aligned to this size before main runs, so that local variables have reproducible addresses. Otherwise
+// their addresses would depend on the size of the arguments and environment, which are also stored on the stack. This
+// matters because Ruby seeds its random number generator with the address of a local variable.
 enum { STACK_ALIGNMENT = 1 << 18 };
 
 typedef int main_function(int argc, char **argv, char **env);

@@ -9,8 +9,9 @@ enum {
     EFFORT_PER_PAUSE = 100,  // effort between a spinning thread's pauses
 };
 
-// The most that a single pause counts toward SPIN_MAX. The host may wake a thread late or even freeze the process, and
-// one long pause must not make a loop look infinite.
+// COUNTED_MAX limits how much of a single pause counts toward SPIN_MAX. A pause can last much longer than requested if
+// the host wakes the thread late or freezes the process. Without the limit, one such pause could make a short loop look
+// infinite.
 #define COUNTED_MAX (100 * MILLISECOND)
 
 #define SPIN_LONG (20 * MILLISECOND)
@@ -30,9 +31,11 @@ void spin_end(void) {
     pace->spun = 0;
 }
 
-// pause_after returns the length of the next pause for a loop that has spun for the given time. Pauses grow quickly to
-// a millisecond, the checkers' resolution. After that they grow slowly enough that a loop never overshoots by more than
-// the default slack.
+// pause_after returns how long to pause a busy loop, given how long it has been spinning.
+//
+// The longer the pause, the later the loop may notice the event it is waiting for. Pauses grow quickly up to a
+// millisecond, the smallest delay the checkers measure. Beyond that they grow slowly, so that they stay within the
+// reaction time a client is allowed by default (its slack).
 static int64_t pause_after(int64_t spun) { return MAX(MIN(10 * MICROSECOND + spun / 4, MILLISECOND), spun / 64); }
 
 // spin charges effort to the calling thread and pauses the thread if it appears to be in a busy loop.

@@ -1,7 +1,8 @@
 // Futexes, mutexes, condition variables and semaphores.
 //
-// The running thread must never block in the kernel, because no other thread could then run. Locks keep their state in
-// glibc but are acquired only with trylock. If that fails, the thread waits in the scheduler for the next unlock.
+// The running thread must never block in the kernel, because no other thread could then run. The hooks therefore
+// acquire locks only through glibc's non-blocking trylock functions. If a lock is busy, the thread waits in the
+// scheduler until the lock is released.
 #include "preload.h"
 
 #include <limits.h>
