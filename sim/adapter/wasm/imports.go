@@ -47,7 +47,7 @@ var guestImports = []hostFunc{
 	{passesImport, types{i32, i32}, types{i32}, (*machine).passes},
 	{"preempt", types{i32, i32}, types{i64}, (*machine).preempt},
 	{"choose", types{i32, i32, i32}, types{i32}, (*machine).choose},
-	{"maybe_inject", types{i32, i32, i64}, types{i32}, (*machine).maybeInject},
+	{"strikes", types{i32, i32, i64}, types{i32}, (*machine).maybeInject},
 	{"timer_set", nil, types{i32}, (*machine).timerSet},
 }
 

@@ -24,7 +24,7 @@ func hostPause() int64
 //go:wasmimport ticketing choose
 func hostChoose(name string, n int32) int32
 
-//go:wasmimport ticketing maybe_inject
+//go:wasmimport ticketing strikes
 func hostMaybeInject(fault string, conn uint64) bool
 
 //go:wasmimport ticketing timer_set
