@@ -243,7 +243,7 @@ func (r *Runner) checkSelfTest(run *summary.Run, scenarioName string) []*trace.F
 	case run.FaultyServer && !run.Caught:
 		note = fmt.Sprintf("the server broke %s with the fault %v, and no invariant reported it", f.Row().Breaks, f)
 	case f == fault.None && slices.ContainsFunc(r.cluster.Failures(), isDeclared):
-		note = "an invariant reported a broken assumption, but no server fault was injected"
+		note = "an invariant reported a broken assumption, but no injected fault breaks one"
 	default:
 		return nil
 	}

@@ -264,7 +264,7 @@ func (e *Event) partitionSentence() string {
 	if e.Kind == PartitionEnded {
 		return "the partition ends: traffic from " + from + " reaches " + to + " again"
 	}
-	return "a partition blocks traffic from " + from + " to " + to
+	return "a partition holds back traffic from " + from + " to " + to
 }
 
 func (e *Event) faultSentence() string {

@@ -69,7 +69,7 @@ func (rs *Rates) add(item string) error {
 		}
 	}
 	if len(groups) != 1 {
-		return fmt.Errorf("%.40q is an unknown or ambiguous fault; see 'ticketsim list faults'", item)
+		return fmt.Errorf("%.40q is neither a single fault nor others=0; see 'ticketsim list faults'", item)
 	}
 	return addRate(rs.ByGroup, groups[0], item)
 }

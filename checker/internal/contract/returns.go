@@ -132,7 +132,7 @@ func checkCallsEnd(v *check.View) {
 			v.FailFor(call, rule.Returns, call.Called, "the %s never returns", v.CallText(call))
 		case v.HasPassed(call.Start, limit) && !mayWaitForTransport(v, call):
 			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called, "the call did not return within %s, which is "+
-				"twice its wait plus 2 s plus four times the client's longest timeout", trace.Span(limit))
+				"2 × (its wait + 1 s) + 4 × the client's longest timeout", trace.Span(limit))
 		}
 	}
 }

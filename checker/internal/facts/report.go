@@ -19,14 +19,14 @@ type attempt struct {
 	conn     trace.ConnID
 	dialedAt trace.Time // on the simulator's clock, like downAt
 	downAt   trace.Time // Never while the connection is up
-	fate
+	dialResult
 
 	cutReply bool // the connection delivered only part of its last frame
 	cutWrite bool // the last write was pending, short, or ended partway through a frame
 }
 
-// A fate summarizes which node a dial went to, how far it got and how it ended. Reports group attempts by this summary.
-type fate struct {
+// A dialResult summarizes which node a dial went to, how far it got and how it ended. Reports group attempts by this summary.
+type dialResult struct {
 	node    int16
 	reached milestone
 	end     trace.Kind // ConnClosed or ConnEnded, whichever came first, or Nothing
@@ -62,7 +62,7 @@ var milestoneTexts = [...]string{
 // attemptOf summarizes conn's progress so far.
 func (c *Client) attemptOf(conn *Conn) attempt {
 	t := attempt{
-		conn: conn.ID, dialedAt: conn.Dial.at, downAt: trace.Never, fate: fate{node: conn.Node},
+		conn: conn.ID, dialedAt: conn.Dial.at, downAt: trace.Never, dialResult: dialResult{node: conn.Node},
 		cutReply: conn.unparsed > 0 && !conn.SawFatal(), cutWrite: conn.MidFrame || conn.Writing || conn.short,
 	}
 	switch {
@@ -97,7 +97,7 @@ func (c *Client) recordAttempt(e *trace.Event, conn *Conn) {
 }
 
 // String describes how the attempt ended, or its progress if the connection is still up.
-func (f fate) String() string {
+func (f dialResult) String() string {
 	var when string
 	switch {
 	case !f.sawFatal:
@@ -165,7 +165,7 @@ func (c *Client) DescribeDials(e *trace.Event) []string {
 	for _, t := range slices.Compact(earlier) {
 		if t != nil && t.downAt < since {
 			lines = append(lines, fmt.Sprintf("earlier, at %s s, %s to %s was %v",
-				trace.Seconds(t.downAt), ConnText(t.conn), nodeText(t.node), t.fate))
+				trace.Seconds(t.downAt), ConnText(t.conn), nodeText(t.node), t.dialResult))
 		}
 	}
 
@@ -207,16 +207,16 @@ func (c *Client) attemptsSince(since trace.Time, e *trace.Event) []attempt {
 // describeAttempts groups attempts that ended the same way and returns one line per group, sorted by node.
 func (c *Client) describeAttempts(attempts []attempt) (lines []string) {
 	type group struct {
-		fate
+		dialResult
 		count   int
 		longest trace.Time
 	}
 	var groups []group
 	for _, t := range attempts {
-		i := slices.IndexFunc(groups, func(g group) bool { return g.fate == t.fate })
+		i := slices.IndexFunc(groups, func(g group) bool { return g.dialResult == t.dialResult })
 		if i < 0 {
 			i = len(groups)
-			groups = append(groups, group{fate: t.fate})
+			groups = append(groups, group{dialResult: t.dialResult})
 		}
 		groups[i].count++
 		groups[i].longest = max(groups[i].longest, t.downAt-t.dialedAt)
@@ -224,7 +224,7 @@ func (c *Client) describeAttempts(attempts []attempt) (lines []string) {
 
 	slices.SortStableFunc(groups, func(a, b group) int { return int(a.node - b.node) })
 	for _, g := range groups {
-		line := fmt.Sprintf("  %d to %s: %v", g.count, c.targetText(g.node), g.fate)
+		line := fmt.Sprintf("  %d to %s: %v", g.count, c.targetText(g.node), g.dialResult)
 		if g.end == trace.ConnClosed && !g.sawFatal { // The duration helps identify which client timeout fired.
 			line += ", at most " + trace.Span(g.longest) + " after the dial"
 		}

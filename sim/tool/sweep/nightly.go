@@ -173,8 +173,8 @@ func (r *Results) Unfinished() (dirs []string) {
 func (r *Results) Stale() (dirs []string) {
 	for _, f := range r.Findings() {
 		dir := filepath.Dir(f.ReplayFile)
-		isSweptTonight := func(a attempt) bool { return filepath.Clean(a.dir) == dir && r.isRequired(a) }
-		if f.Fails() && f.ReplayFile != "" && !slices.ContainsFunc(r.attempts, isSweptTonight) {
+		isCurrentSweep := func(a attempt) bool { return filepath.Clean(a.dir) == dir && r.isRequired(a) }
+		if f.Fails() && f.ReplayFile != "" && !slices.ContainsFunc(r.attempts, isCurrentSweep) {
 			dirs = append(dirs, dir)
 		}
 	}
