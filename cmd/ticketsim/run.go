@@ -104,7 +104,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	if c.Record != "" {
 		err = errors.Join(err, r.record(s, c.Record))
 		if r.Replayed.File.Seeded {
-			fmt.Fprintln(t.stderr, "ticketsim: --record:", report.TooLong)
+			fmt.Fprintln(t.stderr, "ticketsim: --record:", report.SeedOnlyText(r.Replayed.File))
 		}
 	}
 	err = errors.Join(err, c.writeHistory(r.history))

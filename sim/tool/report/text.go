@@ -42,8 +42,17 @@ func logText(r *sim.Result) (text string) {
 	return text
 }
 
-// TooLong is the message shown when a replay file stores only a seed instead of the run's random draws.
-const TooLong = "the run is too long to record, so the file stores only its seed, which is tied to this code version"
+// SeedOnlyText explains why the replay file f stores only a seed instead of the run's random draws.
+func SeedOnlyText(f *replay.File) string {
+	reason := "the run is too long to record"
+	switch {
+	case property.NeedsRepeat(f.Property):
+		reason = "the run is not deterministic"
+	case f.Property == property.AdapterError:
+		reason = "an adapter error cut the run short"
+	}
+	return reason + ", so the file stores only its seed, which is tied to this code version"
+}
 
 // Comment is a [sweep.CommentFunc]. It returns the timeline of f, followed by the description of its result.
 func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
@@ -51,7 +60,7 @@ func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
 	case res.Crashed(): // Recording a timeline would repeat the crash, which can take seconds.
 		return Describe(res) + logText(res)
 	case f.Seeded:
-		return TooLong + "\n" + Describe(res) + logText(res)
+		return SeedOnlyText(f) + "\n" + Describe(res) + logText(res)
 	}
 	return timeline.Of(s, f).Text() + Describe(res)
 }
