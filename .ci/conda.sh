@@ -4,8 +4,8 @@
 # results recorded in the scorecard.
 toolchains=(python=3.11.14 pip=26.2.1 rust=1.90.0)
 
-# conda_install installs conda-forge packages with micromamba and prepends them to PATH. The packages are kept in the
-# user's cache directory, because drivers built with them still need them after this script exits.
+# conda_install installs conda-forge packages with micromamba and prepends them to PATH. It installs into the user's
+# cache directory so that the drivers we build keep working after the script exits.
 conda_install() {
   local prefix
   prefix=${XDG_CACHE_HOME:-$HOME/.cache}/ticketing-selftest/$(echo "$*" | cksum | cut -d ' ' -f 1)

@@ -1,7 +1,7 @@
 # Runs the steps of .ci/nightly or .ci/selftest, which source this file and then call main.
 #
-# Each step is a function named step_NAME. A step's status is the status of its first failing command. The status and
-# output are saved in the directory OUT/steps/NAME. A step can save other files there too, using the variable $keep.
+# Each step is a function named step_NAME. The first command that fails determines the step's status. The status and
+# output are saved in OUT/steps/NAME. A step can save other files there by writing them to $keep.
 #
 # The report covers the steps of the current run, and every sweep whose --out directory is under OUT. A step that did
 # not pass in an earlier run stays in the report until it is rerun.
@@ -12,8 +12,8 @@ set -uo pipefail
 root=$(dirname "$0")/..
 export GOFLAGS="${GOFLAGS:-} -buildvcs=false"
 
-# refuse reports why the steps cannot start. Use it instead of exit, so that main can mark the steps as unfinished
-# before exiting with status 2. Otherwise a later report could pass based on stale results.
+# refuse prints a setup error and tells main to exit with status 2. Use it instead of exit: main must first mark the
+# steps as unfinished, or a later report could pick up stale results and pass.
 refused=''
 refuse() {
   echo "$0: $*" >&2
@@ -29,9 +29,10 @@ report_flags=()
 # fail sets the current step's status, unless the step has already failed.
 fail() { status=${status:-$1}; }
 
-# run executes a command and records any failure without aborting the step. The command runs in the background because
-# bash defers traps while a foreground command is running. Bash makes background commands ignore SIGINT and SIGQUIT, so
-# run restores the dispositions the script inherited.
+# run executes a command and records any failure without aborting the step.
+#
+# We run the command in the background because bash defers traps until a foreground command exits. Background commands
+# ignore SIGINT and SIGQUIT by default, so we reset both signals.
 run() {
   [ -z "$stopped" ] || { fail 143 && return; }
   echo "+ $*" >&2
@@ -79,8 +80,8 @@ step_report() { run "$ticketsim" report "$out" ${report_flags[@]+"${report_flags
 # behind. The arguments are the steps about to run. Call it before any command that might fail.
 retire_report() {
   local file
-  # If a report exists, the previous run finished and this is a new run, so delete the results of the steps that passed
-  # last time. Keep them if we were only asked to regenerate the report.
+  # An existing report means that the previous run finished. Delete that run's passing results, unless we are only
+  # regenerating the report.
   if [ -e "$out/findings.json" ] && [ "$*" != report ]; then
     for file in "$out"/steps/*/exit-status; do
       ! grep -qsx 0 "$file" || rm -rf "${file%/*}"

@@ -48,15 +48,15 @@ type grant struct {
 	// reliedOnUntil is when a caller first asked to release the grant. It is model.Never if no caller ever asked, and
 	// model.Always (the beginning of time) if no caller received the grant.
 	reliedOnUntil model.Stamp
-	// unrequested is the first release that the client sent on its own while a caller still relied on the grant. It is
-	// used only to explain violations.
+	// unrequested is the first release that the client sent on its own while a caller was still using the lock. We
+	// record it only to explain violations.
 	unrequested opIndex
 
-	// maybeReleased is the first release that may or may not have taken effect, and maybeReleasedAt is the earliest
-	// time at which it could have ended the grant. If there is no such release, maybeReleasedAt is model.Never.
+	// maybeReleased is the first release whose effect is unknown. maybeReleasedAt is the earliest time it could have
+	// ended the grant, or model.Never if there is no such release.
 	//
-	// Some histories omit the releases that a client sends on its own. An omitted release has no index, so
-	// maybeReleased holds the index of the acquire instead.
+	// Some histories omit the releases that a client sends on its own. For an omitted release, we store the index of
+	// the acquire instead.
 	maybeReleased   opIndex
 	maybeReleasedAt model.Stamp
 

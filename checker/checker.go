@@ -42,9 +42,9 @@ type Result struct {
 	Ops int `json:"operations"`
 	// Grants is the number of grants that could have exposed a violation. If it is 0, a Pass verdict proves nothing.
 	//
-	// Grants affected by a forged reply are not counted. In addition, the declared clock drift can be so large that any
-	// lease may expire immediately, which would explain any overlap. In that case, counting starts on each key with the
-	// first grant that was successfully released.
+	// The count excludes grants affected by a forged reply. If the declared clock drift is so large that a lease can
+	// expire immediately, overlaps can go undetected. In that case, a grant counts only if it or an earlier grant on
+	// the same key was successfully released.
 	Grants int `json:"grants"`
 	// PorcupineRejects reports whether Porcupine found a key that is not linearizable. It can be false even if the
 	// verdict is Violation, because Porcupine may run out of budget and does not compare tokens across keys.

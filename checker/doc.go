@@ -5,8 +5,8 @@
 //
 // # Linearizability
 //
-// A history is linearizable (Herlihy and Wing, 1990) if each operation can take effect at one instant between its call
-// and its return, such that on each key:
+// A history is linearizable (Herlihy and Wing, 1990) if each operation appears to take effect at one instant between
+// its call and its return. The resulting order must obey these rules for each key:
 //
 //   - A grant starts only after the previous grant has ended.
 //   - If a release returned Released, that release ends the grant. Otherwise the grant may end through an Indeterminate
@@ -71,8 +71,8 @@
 //     is no benefit in trying an earlier instant.
 //   - Token order: Operations that return Granted or Released are called updates. They may take effect at any time
 //     between call and return, but are tried only in token order because the model accepts no other order.
-//   - Segments: If a key has more than 64 operations, they are sorted in the order the linear pass scheduled them and
-//     split into segments. Each segment starts in the previous segment's final state, so together they form one
+//   - Segments: If a key has more than 64 operations, the checker takes the schedule from the linear pass and
+//     splits it into segments. Each segment starts in the previous segment's final state, so together they form one
 //     linearization. Splitting loses nothing, because the schedule is a valid ordering whenever one exists. If
 //     Porcupine accepts every segment, the key is certainly linearizable. If it rejects one, the result is only as
 //     reliable as the schedule.

@@ -7,8 +7,8 @@ import (
 	"ticketing/model"
 )
 
-// earliestFirst returns the findings in chronological order. The first finding explains the point at which the history
-// stopped being linearizable. Locating that point overwrites the analysis, which must be reloaded before further use.
+// earliestFirst returns the findings in chronological order. The first finding explains where the history stopped being
+// linearizable. earliestFirst overwrites the analysis, so the caller must reload it before using it again.
 //
 // The linear pass cannot find the earliest violation by itself, because it works in token order. For example, if a
 // restarted server reissues an old token, the pass blames the valid grant that followed the token's first use.
@@ -93,8 +93,8 @@ func truncate(ops []model.Op, h *model.History, end model.Stamp) {
 			op.Outcome = model.Indeterminate
 			op.Token = 0
 		default:
-			// Leave a release unchanged if it started after the cutoff and was never sent. Marking it Indeterminate
-			// could produce an explanation that wrongly says this release freed the lock.
+			// Skip unsent releases that started after the cutoff. If we marked them Indeterminate, the report could
+			// wrongly claim that they freed the lock.
 			if op.Outcome != model.NotSent || op.Call.Before(end) {
 				op.Outcome = model.Indeterminate
 			}

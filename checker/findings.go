@@ -92,9 +92,8 @@ func (a *analysis) report(v violation) {
 	all.list = append(all.list, f)
 }
 
-// unrequestedRelease looks for a release that no caller asked for and that may have caused the violation by freeing a
-// lock too early. It examines the grant involved in the violation, then the earlier grants that delayed that grant. It
-// returns the release's index, or none.
+// unrequestedRelease returns the index of an unrequested release that may have caused v by freeing a lock too early. It
+// starts at v.holder and follows the delayedBy links. If there is no such release, it returns none.
 func (a *analysis) unrequestedRelease(v violation) opIndex {
 	if v.property != Overlap && v.property != NotFoundWhileHeld && v.property != TokenOrder {
 		return none
@@ -141,8 +140,8 @@ func (a *analysis) explain(v violation) []string {
 	}
 }
 
-// explainEnd explains why g cannot have ended earlier. The quoted parameter identifies an operation that the report
-// already describes, so that the explanation does not repeat it.
+// explainEnd explains why g cannot have ended earlier. It omits the operation at index quoted, which the report already
+// describes.
 func (a *analysis) explainEnd(g *grant, quoted opIndex) (lines []string) {
 	endedBy := a.endedBy(g)
 	if endedBy != g.acquire && endedBy != quoted {

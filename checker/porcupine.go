@@ -62,9 +62,9 @@ func (s *search) checkKey(entries []entry) porcupine.CheckResult {
 	return porcupine.Ok
 }
 
-// modelFrom returns the Porcupine model for a segment that starts in the given state. The model behaves like
-// model.Lock, but also rejects orderings that the reductions in reduce.go rule out. Once the budget is exhausted, it
-// rejects every step in order to end the search.
+// modelFrom returns the Porcupine model for a segment that starts in the given state. The model wraps model.Lock and
+// prunes the search using the reductions in reduce.go. Once the budget runs out, the model ends the search by rejecting
+// every step.
 func (s *search) modelFrom(start searchState) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return start },

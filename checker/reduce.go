@@ -101,8 +101,8 @@ func assignTurns(entries []entry) {
 	}
 }
 
-// sortBySchedule sorts one key's entries by the time at which the linear pass scheduled them. The input must be in
-// token order.
+// sortBySchedule sorts one key's entries by their scheduled times, as determined by the linear pass. The input must be
+// in token order.
 func (a *analysis) sortBySchedule(entries []entry) {
 	previous := model.Always // when the previous update takes effect
 	for i := range entries {
@@ -125,8 +125,8 @@ func (a *analysis) sortBySchedule(entries []entry) {
 	})
 }
 
-// pinEnd prevents Porcupine from linearizing a segment so late that the next segment cannot follow it. It tightens the
-// deadlines in two ways, using the schedule computed by the linear pass:
+// pinEnd tightens a segment's deadlines so that it ends in time for the next segment to start. It adds two constraints,
+// based on the schedule from the linear pass:
 //
 //   - No operation may take effect after the scheduled end of the segment.
 //   - The last grant, and every operation after it, must take effect on schedule. If that grant started late, its lease

@@ -27,9 +27,8 @@ import (
 // they take longer, the lock stays held until its lease expires, the Ending is NotEnded, and Close returns
 // ErrUnreleased.
 //
-// fn receives ctx unchanged and is called even if ctx is done by the time the lock is granted. Close does not cancel
-// the context. The context is not cancelled when the lease expires either, because the client cannot know when that
-// happens. Do returns an error if fn is nil.
+// Do passes ctx to fn unchanged, and calls fn even if ctx is done by the time the lock is granted. Neither Close nor
+// lease expiry cancels ctx; the client cannot know when a lease expires. Do returns an error if fn is nil.
 func (c *Client) Do(ctx context.Context, key string, o AcquireOptions,
 	fn func(ctx context.Context, g *Grant) error) (Ending, error) {
 	return Retry{Tries: 1}.Do(ctx, c, key, o, fn)

@@ -34,8 +34,8 @@ var (
 	// ErrClosed means that Close was called.
 	ErrClosed = errors.New("the client is closed")
 	// ErrAuthFailed means that a node rejected Options.Secret. If every node rejects the secret, waiting requests fail
-	// immediately. Otherwise they fail only if they time out waiting for a connection. The failure is not permanent: on
-	// the next request, the client tries again after a backoff.
+	// immediately. If only some do, requests keep waiting for a connection until they time out. The failure is not
+	// permanent: on the next request, the client tries again after a backoff.
 	ErrAuthFailed = errors.New("authentication failed")
 	// ErrNoLeader means that the service has no leader, or that the leader has changed.
 	ErrNoLeader = errors.New("no leader")
@@ -55,10 +55,9 @@ var ErrUnreleased = errors.New("a release did not finish, so its lock may be hel
 //   - the context's error and cause, if the context was done before a reply arrived or during a [Retry] backoff;
 //   - context.DeadlineExceeded, if the request could not be sent in time or its reply was overdue.
 //
-// An Error never matches this package's other sentinel errors, even if the context's cause or the error from
-// Options.Dial does. For example, suppose that one call in an errgroup fails with ErrNotSent, making that error the
-// cause of the group's cancellation. An acquire in the same group that was already sent fails with ErrIndeterminate,
-// and its error does not match ErrNotSent.
+// An Error never inherits this package's sentinel errors from the context's cause or from Options.Dial. For example,
+// suppose that one call in an errgroup fails with ErrNotSent and cancels the group. If another acquire in the group was
+// already sent, its error matches ErrIndeterminate but not ErrNotSent.
 type Error struct {
 	Op      string // "acquire" or "release"
 	Key     string // the name of the lock

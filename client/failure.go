@@ -186,8 +186,8 @@ func (l *loop) explain() *failure {
 		return leaderFailure
 	}
 
-	// The current connection may simply be slow. An earlier failure is usually more informative, so report the slow
-	// connection only if nothing has failed yet or if it is the first attempt to reach the leader after a redirect.
+	// If nothing has failed yet, report that the current connection is slow. Do the same on the first attempt to reach
+	// the leader after a redirect. Otherwise, the last failure is usually more informative.
 	if c := l.current; c != nil && c.failure == nil && (s.last == nil || c.addr == s.leader && leaderFailure == nil) {
 		return &failure{addr: c.addr, text: c.addr + c.waitingFor()}
 	}

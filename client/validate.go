@@ -36,9 +36,8 @@ func (o *Options) check() error {
 		checkTimeout("CloseGrace", o.CloseGrace))
 }
 
-// characterProblem describes the first invalid character in addr, or returns "" if there is none. These characters are
-// rejected even if a custom Options.Dial would accept them, because the client can follow a redirect only if addr
-// exactly matches the address the node advertises.
+// characterProblem describes the first invalid character in addr, or returns "" if there is none. The check applies
+// even with a custom Options.Dial: for redirects to work, addr must exactly match the node's advertised address.
 func characterProblem(addr string) string {
 	for _, r := range addr {
 		switch {

@@ -24,13 +24,12 @@ type History struct {
 type Header struct {
 	// DriftPPM is the maximum drift of the service's clocks relative to the recorder's, in parts per million.
 	DriftPPM uint32
-	// LaneRecorded reports whether the history includes the releases that clients send on their own (see Op.Lane). If
-	// they are not included, the checker must assume that a client may have released any grant that arrived after the
-	// caller gave up.
+	// LaneRecorded reports whether the history includes client-initiated releases (see Op.Lane). If false, the checker
+	// assumes that a grant may have been released if it arrived after its caller gave up.
 	LaneRecorded bool
-	// CheckTimeouts makes the checker verify that an acquire times out only if the lock was held
-	// (assumption a-timeout). The history must then include every acquire of its keys, because an unrecorded holder
-	// would make a valid timeout look wrong. If CheckTimeouts is false, the checker accepts every timeout.
+	// CheckTimeouts makes the checker verify that an acquire times out only if the lock was held (assumption
+	// a-timeout). The history must then record every acquire of each key, because a missing holder would make a valid
+	// timeout look wrong. If CheckTimeouts is false, the checker accepts every timeout.
 	CheckTimeouts bool
 }
 

@@ -15,12 +15,11 @@ type grantUse struct {
 	releaseCalled Stamp // when a caller first asked to release the grant, successfully or not, or Never
 }
 
-// allowsLaneRelease reports whether the client may release the grant on its own at the given instant. The client may do
-// so only if no caller relies on the grant: either the caller never received the grant, or the caller has already asked
-// to release it.
+// allowsLaneRelease reports whether a client-initiated release is allowed at the given instant. It is allowed only if
+// the caller never received the grant or has already asked to release it.
 //
-// The model ignores a release that is not allowed. The server may have freed the lock, but the caller still acts as the
-// holder, so granting the lock again during the lease violates mutual exclusion.
+// Otherwise, the caller still believes it holds the lock, so the model ignores the release. Another grant during the
+// lease would violate mutual exclusion, even if the server had freed the lock.
 func (u grantUse) allowsLaneRelease(at Stamp) bool {
 	return !u.delivered || u.releaseCalled.Before(at)
 }

@@ -134,8 +134,8 @@ func (n *Net) countReceived(k *conn, s Side) {
 	}
 }
 
-// deliverEOF delivers the EOF sent by side s to its peer. If the peer is a dialer with a pending write, the write
-// completes first, so that EventWrote precedes EventClosed.
+// deliverEOF delivers an EOF from side s to its peer. If the peer is a dialer with a pending write, we complete the
+// write first so that EventWrote precedes EventClosed.
 func (n *Net) deliverEOF(q *clock.Queue, c Conn, s Side) *Event {
 	k := &n.conns[c]
 	if s == Dialer || !k.write.pending {

@@ -7,12 +7,12 @@
 // A Net guarantees the following:
 //
 //  1. A connection has a dialer and an acceptor. The dialer receives at most one EventOpened and then exactly one
-//     EventClosed; a failed dial produces only EventClosed. The acceptor receives either nothing, or one EventAccepted
-//     and then exactly one EventClosed. A crashed host receives no more events for its old connections.
+//     EventClosed; a failed dial produces only EventClosed. The acceptor receives one EventAccepted and then one
+//     EventClosed, or no events at all. A crashed host receives no more events for its old connections.
 //  2. Each write by the dialer completes with one EventWrote, which reports how many bytes the transport accepted.
 //     EventWrote precedes EventClosed but may arrive long after Close. If the connection ends during the write,
 //     EventWrote may never arrive. Writes by the acceptor have no completion event.
-//  3. Accepted bytes are in flight immediately, so a reply to them can arrive before EventWrote.
+//  3. The transport sends bytes as soon as it accepts them, so a reply can arrive before EventWrote.
 //  4. Each side receives a prefix of the bytes accepted from its peer, in order, split or coalesced arbitrarily.
 //  5. Close shuts down both directions. Bytes already accepted still arrive, possibly much later, unless a fault drops
 //     them. The closing side may still receive bytes until its EventClosed.

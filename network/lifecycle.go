@@ -93,7 +93,7 @@ func (n *Net) openedLate(q *clock.Queue, src choice.Source, c Conn) *Event {
 }
 
 // Close closes side s of c. The closing side receives EventWrote for any pending write, followed by EventClosed. Unless
-// a fault intervenes, the peer receives the bytes already accepted, followed by EventClosed. Close does nothing if s is
+// a fault intervenes, the peer receives the bytes in flight, followed by EventClosed. Close does nothing if s is
 // already closed or has not yet accepted the connection.
 func (n *Net) Close(q *clock.Queue, src choice.Source, c Conn, s Side) {
 	k := &n.conns[c]
@@ -196,8 +196,8 @@ func (n *Net) end(q *clock.Queue, c Conn, s Side) {
 	}
 }
 
-// endSilently ends the stream from side s without notifying the peer. A dialer never finds out that the acceptor is
-// gone. An acceptor notices a missing dialer when its keep-alive times out, which allows the connection to be reused.
+// endSilently ends the stream from side s without notifying the peer. If the peer is the dialer, it never finds out. If
+// the peer is the acceptor, its keep-alive eventually times out, freeing the connection for reuse.
 func (n *Net) endSilently(q *clock.Queue, c Conn, s Side) {
 	p := &n.conns[c].pipe[s]
 	p.blackHole = true

@@ -58,8 +58,8 @@ func (n *Net) Reset(o Options, base int) {
 // Slots returns the number of queue slots that n uses.
 func (n *Net) Slots() int { return n.opts.Conns * slotsPerConn }
 
-// SetProbes sets the counters in which the network records coverage probe hits. Passing nil disables counting. Reset
-// and CopyFrom preserve this setting.
+// SetProbes makes the network count probe hits in c. Passing nil disables counting. Reset and CopyFrom preserve this
+// setting.
 func (n *Net) SetProbes(c *probe.Counts) { n.probes = c }
 
 // SetListening sets whether h accepts dials.
@@ -131,8 +131,8 @@ func (n *Net) Heal(q *clock.Queue) {
 	}
 }
 
-// CopyFrom makes n a deep copy of src, reusing existing memory. Probe counters are not copied. Any losses that have not
-// been collected with n.TakeLosses are discarded.
+// CopyFrom makes n a deep copy of src, reusing existing memory. It does not copy probe counters, and it discards any
+// pending [Loss] records in n.
 func (n *Net) CopyFrom(src *Net) {
 	n.losses = n.losses[:0]
 	n.opts = src.opts
@@ -146,9 +146,8 @@ func (n *Net) CopyFrom(src *Net) {
 	}
 }
 
-// AppendState appends the canonical encoding of the network, with times relative to now. Two networks with equal
-// encodings behave identically, provided that they were Reset with the same arguments and that their event queues also
-// have equal encodings.
+// AppendState appends the canonical encoding of the network, with times relative to now. The encoding omits the event
+// queue and the arguments to Reset. All else being equal, networks with the same encoding behave identically.
 func (n *Net) AppendState(now clock.Time, dst []byte) []byte {
 	e := state.Encoder{Dst: dst}
 	e.Bool(n.healed)

@@ -45,8 +45,8 @@ func (p *pipe) push(data []byte, c chunk, chunksMax int) {
 	p.chunks = append(p.chunks, c)
 }
 
-// take removes size bytes from the front of the pipe and appends them to dst. If only part of a chunk is removed, the
-// remaining bytes are rescheduled to arrive within the given window.
+// take removes size bytes from the front of the pipe and appends them to dst. If this splits a chunk, take sets the
+// remainder's arrival window to rest.
 func (p *pipe) take(dst []byte, size int, rest window) []byte {
 	dst = append(dst, p.data.Next(size)...)
 	p.delivered += uint64(size)
@@ -78,8 +78,8 @@ func (p *pipe) clear() {
 	p.delivered = 0
 }
 
-// endStalls reschedules everything in flight to arrive within [now, latest]. The exception is the EOF of a black-holed
-// pipe. That EOF is not really in flight: it simulates the peer's keep-alive timeout, which must not fire early.
+// endStalls reschedules everything in flight to arrive within [now, latest]. In a black-holed pipe, the EOF simulates
+// the peer's keep-alive timeout and must not arrive early, so we leave it alone.
 func (p *pipe) endStalls(now, latest clock.Time) {
 	for i := range p.chunks {
 		c := &p.chunks[i]

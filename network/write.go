@@ -40,13 +40,15 @@ func (n *Net) Write(q *clock.Queue, src choice.Source, c Conn, s Side, data []by
 	}
 }
 
-// Reserve reserves buffer space for the dialer's next write on c. It returns the number of bytes reserved, which is at
-// most size. Use it to simulate send(2), which must report immediately how many bytes it accepted. Reserve may be
-// called again to extend the reservation, as long as every earlier call reserved the full amount.
+// Reserve reserves up to size bytes of buffer space for the dialer's next write on c and returns the number reserved.
+// Use it to simulate send(2), which reports its byte count immediately. The dialer must be open and have no pending
+// write.
 //
-// The dialer must be open and have no pending write. Before the next event, it must call Write with exactly the number
-// of bytes reserved, even if that is zero. The resulting EventWrote signals that c is writable again or, if Failed is
-// set, that c was reset. Reservations are not part of the encoded state.
+// The dialer may call Reserve repeatedly until a call returns less than size. It must then Write exactly the number of
+// bytes reserved, even zero, before the next event. The resulting EventWrote means that c is writable again. If the
+// event has Failed set, c was reset instead.
+//
+// Reservations are not part of the encoded state.
 func (n *Net) Reserve(src choice.Source, c Conn, size int) int {
 	n.current = c
 	w := &n.conns[c].write
@@ -99,8 +101,8 @@ func (n *Net) writeDialer(q *clock.Queue, src choice.Source, c Conn, data []byte
 	}
 }
 
-// drawWriteSize randomly chooses how many bytes of a write the transport accepts, up to size. If a fault makes the
-// write fail or block after those bytes, drawWriteSize also sets w.failed or w.halted.
+// drawWriteSize randomly chooses how many bytes of a write the transport accepts, up to size. It sets w.failed if the
+// write should then fail, or w.halted if the write should block.
 func (n *Net) drawWriteSize(src choice.Source, w *write, size int) int {
 	if variant := n.fault(src, fault.WriteError, n.numCuts(size+1)); variant > 0 {
 		w.failed = true

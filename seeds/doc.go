@@ -13,7 +13,7 @@
 //
 // The command never replaces a file that fails or has no goal.
 //
-// A client change can also make a run miss its goal. The test then tries similar runs and fails only if none of them
-// reaches the goal. If that happens, compare the output of "ticketsim run FILE --trace" before and after the change,
-// because the client may have a bug that no check detects. If the new behavior is correct, update or delete the goal.
+// A client change can also make a run miss its goal. The test then tries similar runs and passes if any of them reaches
+// the goal. If the test fails, the client may have a bug that no check detects. Compare the output of "ticketsim run
+// FILE --trace" before and after the change. If the new behavior is correct, update or delete the goal.
 package seeds

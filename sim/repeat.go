@@ -232,9 +232,9 @@ var clientOutputs = []trace.Kind{
 
 // result returns the Result for a seed whose two runs differed. Normally it reports the nondeterminism.
 //
-// If the first run also broke a rule, that violation says more about the bug, so it is reported instead and the
-// difference is added as evidence. The exception is a violation that did not recur in an exact repetition, since the
-// seed cannot be relied on to reproduce it.
+// If the first run also broke a rule, we prefer to report that violation, which is more informative. The difference is
+// attached as evidence. However, if an exact repetition failed to reproduce the violation, we still report the
+// nondeterminism.
 func (d *difference) result(v *variation) Result {
 	res, f := d.results[0], d.failure(v)
 	byChance := v.exact && d.results[1].ID() != res.ID()

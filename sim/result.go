@@ -33,12 +33,12 @@ type Result struct {
 	Failure *trace.Failure `json:"-"`
 	// Log is set only if the verdict is Violation and the client implements [adapter.Logger], as guests and drivers do.
 	Log *Log `json:"log,omitempty"`
-	// Violations lists the [trace.Failure.ID] of each violation that counts against the run (see [Decide]) or was
-	// accepted as known. Violations found during the run come first, in chronological order. Those found afterward by
-	// the linearizability checker come last.
+	// Violations lists the [trace.Failure.ID] of each violation that fails the run (see [Decide]) or matches
+	// Spec.Known. Violations found during the run come first, in chronological order, followed by the linearizability
+	// checker's findings.
 	Violations []string `json:"violations,omitempty"`
 	// Incomplete reports whether the run ended early or failed for a reason other than a violation. An incomplete run
-	// cannot pass, even if all its Violations are later accepted as known.
+	// cannot pass, even if all its Violations are later added to Spec.Known.
 	Incomplete bool `json:"incomplete,omitempty"`
 
 	At    trace.Time `json:"at_ns"`      // simulated time of the failure, or of the end of the run

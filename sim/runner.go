@@ -30,8 +30,8 @@ const (
 	// stepsAfterFailure limits how many steps a run continues after it fails. Nearly all runs finish sooner, but a
 	// broken client may never become quiescent.
 	stepsAfterFailure = 4096
-	// scrambleSteps is the length of the unrelated simulation that continueOnCopy runs on the original cluster after
-	// copying it. If the two clusters accidentally share memory, that simulation corrupts the copy and exposes the bug.
+	// scrambleSteps is the number of steps that continueOnCopy spends overwriting the original cluster with an
+	// unrelated simulation. If the copy accidentally shares memory with the original, this exposes the bug.
 	scrambleSteps = 256
 )
 
@@ -235,7 +235,7 @@ func (r *Runner) mustCatchServer() bool {
 }
 
 // checkSelfTest verifies the invariant checker itself in scenarios where the server misbehaves on purpose. It returns a
-// failure if the checker missed the misbehavior, or reported it in a run where it did not happen.
+// failure if the checker missed the misbehavior or raised a false alarm.
 func (r *Runner) checkSelfTest(run *summary.Run, scenarioName string) []*trace.Failure {
 	isDeclared := func(f *trace.Failure) bool { return scenario.Declares(scenarioName, f.Property) }
 	var note string
@@ -250,9 +250,8 @@ func (r *Runner) checkSelfTest(run *summary.Run, scenarioName string) []*trace.F
 	return []*trace.Failure{{Property: property.SelfTest, Notes: []string{note}}}
 }
 
-// checkEnding returns a failure if the run stopped before the cluster became quiescent. A run that was stopped by an
-// earlier failure is treated as having reached its step limit. This marks the result as incomplete but does not change
-// the verdict.
+// checkEnding returns a failure if the run stopped before the cluster became quiescent. If an earlier failure cut the
+// run short, checkEnding reports StepLimit, which marks the result incomplete without changing the verdict.
 func (r *Runner) checkEnding() []*trace.Failure {
 	switch c := r.cluster; {
 	case c.Quiescent(), c.Halted():

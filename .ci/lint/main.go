@@ -1,5 +1,5 @@
-// Command lint enforces design rules the compiler cannot check: import layering, determinism, doc comments, and keeping
-// the checkers independent of the client's codec.
+// Command lint enforces design rules that the compiler cannot. It checks import layering, determinism and doc comments,
+// and verifies that the checkers do not use the client's codec.
 //
 //	lint DIRECTORY
 //

@@ -16,8 +16,8 @@ import (
 // A Checker checks a trace against the rules for clients and the assumptions about the server, one event at a time.
 // Once its buffers have grown to fit a run, it allocates only to report a violation. It is not safe for concurrent use.
 //
-// The "state" struct tags explain why CopyFrom or AppendState may omit a field; see package state. A field tagged
-// "unused" is not needed by the model checker, but other runs do use it.
+// The "state" struct tags explain why CopyFrom or AppendState may omit a field; see package state. The tag "unused"
+// means only that the model checker does not need the field.
 type Checker struct {
 	config  facts.Config  `state:"config"`
 	options demux.Options `state:"config"` // the core's options; valid only if policy is set
@@ -89,9 +89,8 @@ func (c *Checker) Wants(kind trace.Kind) bool { return !kind.ForReports() }
 
 // Observe checks the next event. The caller may reuse e after Observe returns.
 //
-// The server is checked only until its first violation, whereas clients are checked for the whole run. Once the server
-// has misbehaved, client failures are marked with [trace.Failure.AfterServerFault], because the server may have caused
-// them.
+// Observe stops checking the server after the first server violation, but keeps checking the clients. A misbehaving
+// server can cause clients to fail, so later client failures are marked with [trace.Failure.AfterServerFault].
 func (c *Checker) Observe(e *trace.Event) {
 	if e.Fault != fault.None && e.Fault.Row().Breaks != "" {
 		c.found.ServerAtFault = true
@@ -122,7 +121,7 @@ func (c *Checker) Observe(e *trace.Event) {
 }
 
 // affectsClient reports whether e is something that happens to a client, such as a crash or clock jump, rather than an
-// ordinary input or action. These events include the time on the client's clock.
+// ordinary input or action. Such events carry a timestamp from the client's clock.
 func affectsClient(e *trace.Event) bool {
 	switch e.Kind {
 	case trace.ClientCrashed, trace.ClientStopped, trace.ClockJumped:
@@ -133,9 +132,8 @@ func affectsClient(e *trace.Event) bool {
 	return false
 }
 
-// observeClient processes one client event. It first reports any time limits that the client missed since its previous
-// event, and then checks and records the new one. Contract checks run before policy checks, so a mistake that violates
-// both is reported as a contract violation first.
+// observeClient reports any time limits that the client has missed since its last event, then checks and records e.
+// Contract checks run before policy checks so that contract violations are reported first.
 func (c *Checker) observeClient(cl *client, e *trace.Event) {
 	v := &cl.view
 	v.Event = e
@@ -182,8 +180,8 @@ func (c *Checker) endRun(cl *client, e *trace.Event) {
 // The result stays valid after Reset. Callers must not modify it.
 func (c *Checker) Failures() []*trace.Failure { return c.found.Failures }
 
-// Unanswered returns the number of unanswered requests on a client's connections, excluding connections that have
-// ended. Observe slows down as this number grows, so callers should limit it.
+// Unanswered returns the number of unanswered requests on a client's live connections. Callers should keep this number
+// small, because each such request slows down Observe.
 func (c *Checker) Unanswered(client int) int { return len(c.clients[client].view.Requests) }
 
 // DescribeDials returns a human-readable summary of the current leader and a client's recent connection attempts.
@@ -213,9 +211,9 @@ func (c *Checker) CopyFrom(src *Checker) {
 // AppendState appends a canonical encoding of the checker's state to dst. Call it between steps. Server times are
 // encoded relative to now, and each client's times are encoded relative to its entry in readings.
 //
-// The encoding is meant only for the model checker, where two Checkers with equal encodings reach the same verdicts on
-// all later events. It omits the state needed for situations that arise only in other runs: healthy periods between
-// fault bursts, and clients that react slowly or wake late.
+// The encoding is meant only for the model checker. During model checking, two Checkers with equal encodings reach the
+// same verdicts on all later events. The model checker does not simulate slow clients, late wakeups or healthy periods
+// between fault bursts, so the encoding omits the related state.
 func (c *Checker) AppendState(now trace.Time, readings [trace.MaxClients]trace.Time, dst []byte) []byte {
 	e := facts.Encoder{Dst: dst}
 	c.server.encode(now, &e)

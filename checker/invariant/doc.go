@@ -16,8 +16,8 @@
 //   - NotSent was accurate, no acquire was sent twice, and no lock in use was released.
 //   - The client reacted to replies, cancellations and fatal frames, completed its calls, and moved on from broken
 //     nodes.
-//   - The client returned every reply that did not race with another event, and never failed or delayed an undisturbed
-//     call.
+//   - Every reply reached its caller, unless the reply raced with another event.
+//   - No undisturbed call failed or was delayed.
 //   - When a grant or write raced with a cancellation, the client reacted in one of the permitted ways.
 //
 // A pass proves nothing about:

@@ -22,8 +22,8 @@ type Config struct {
 
 	Traits trace.Traits // the clients' declared features and timing bounds
 
-	// Policy, if non-nil, enables the policy checks, which apply only to this module's own client. It must hold the
-	// client's options, with defaults applied. If Policy is nil, clients are checked only against the contract.
+	// Policy enables the policy checks, which apply only to this module's own client. Set it to the client's options,
+	// with defaults applied. If Policy is nil, clients are checked only against the contract.
 	Policy *demux.Options
 }
 

@@ -51,8 +51,8 @@ type lock struct {
 	latest   trace.Time // the lease must have expired by this time
 }
 
-// An acquire records how the server handled the acquire requests with one owner ID. There can be several such requests,
-// because some clients resend them (assumption a-owner).
+// An acquire records how the server handled one owner's acquire requests. An owner can have several requests because
+// some clients resend acquires (assumption a-owner).
 type acquire struct {
 	pending         uint8 // requests that nodes have read but not yet executed
 	denied, granted bool
@@ -131,9 +131,9 @@ func (s *serverMonitor) observe(e *trace.Event) {
 			s.restartLeases(e.At)
 		}
 	case trace.ClockJumped:
-		// When a node's clock jumps forward, leases expire early and waiting acquires time out early. Only the first
-		// violation is reported, and it should be the early lease expiry (assumption a-lease). Tolerate the early
-		// timeouts so that they are not reported first.
+		// Allow acquires to time out early after a node's clock jumps forward. The jump also makes leases expire early,
+		// which violates assumption a-lease. We report only the first violation and don't want an early timeout to mask
+		// the early expiry.
 		if e.Client == trace.None {
 			s.shortenWaits(max(0, e.Jump))
 		}
@@ -298,9 +298,9 @@ func (s *serverMonitor) minDuration(ms uint32) trace.Time {
 	return trace.Time(ms) * (million * million / (million + s.driftPPM))
 }
 
-// maxDuration returns the longest simulated time that a lease can last after a leader starts its timer. In the worst
-// case, the leader's clock is slow, its timer fires late, and it has just taken over. A new leader extends each lease
-// by twice the maximum drift to allow for error in the previous leader's clock.
+// maxDuration returns an upper bound on how long a lease timer can run, in simulated time. The worst case is a new
+// leader with a slow clock and a late timer. A new leader extends each lease by twice the maximum drift to allow for
+// error in the previous leader's clock.
 func (s *serverMonitor) maxDuration(ms uint32) trace.Time {
 	slow := million * million / (million - s.driftPPM)
 	return trace.Time(ms)*((slow+1)*(million+2*s.driftPPM)/million+1) + s.maxLag

@@ -12,9 +12,9 @@ const (
 	AfterHandshake               // the node answers the first request, normally the leader check, and reads no more
 )
 
-// SetStall makes a node stop serving each connection, current or future, that reaches the given stage. A read already
-// in progress still completes, but the data is not processed while the node is stalled. Pass NoStall to let the node
-// resume. SetStall panics if there is no such node.
+// SetStall makes a node hang at the given stage, on both existing and new connections. A read already in progress still
+// completes, but the node does not process the data while stalled. Pass NoStall to let the node resume. SetStall panics
+// if there is no such node.
 func (s *Server) SetStall(node int, stall Stall) {
 	s.lock()
 	defer s.unlock()

@@ -8,8 +8,8 @@ import (
 const (
 	second = Time(time.Second)
 
-	// serverSecond is the longest that one second on the server's clock is assumed to last. The server measures an
-	// acquire's wait on its own clock, which may run slightly slow, so the client adds a 0.1% margin.
+	// serverSecond is one second plus a 0.1% margin for clock drift. The server measures an acquire's wait on its own
+	// clock, which may run slightly slow.
 	serverSecond = second + second/1000
 )
 

@@ -47,8 +47,8 @@ func (m *Machine) scheduleRedial(c *conn, reason Reason) {
 // blameless reports whether c was closed only because a caller cancelled a request. The node is not at fault in that
 // case, so the client reconnects to it (rule proven).
 //
-// If any reply on c was overdue, blameless returns false. Otherwise repeated cancellations could keep the client
-// reconnecting to a broken node.
+// A connection that had an overdue reply is never blameless. Without this exception, repeated cancellations could keep
+// the client reconnecting to a broken node.
 func (c *conn) blameless(reason Reason) bool { return reason == ReasonCancel && !c.hadOverdue }
 
 // chooseNextNode updates the leader hint and the round-robin cursor after connection c has ended.
@@ -84,8 +84,8 @@ func (m *Machine) delayNextDial(c *conn, reason Reason) {
 		// look different to the model checker.
 		m.count(probePacingCapped)
 	} else if !c.blameless(reason) && !m.draining {
-		// Increase the backoff. This is skipped after a cancellation because the node is not at fault, and during
-		// shutdown because time is short.
+		// Increase the backoff, except after a cancellation (the node is not at fault) or during shutdown (time is
+		// short).
 		m.failures[class]++
 	}
 
@@ -108,9 +108,8 @@ func (m *Machine) backoffOf(class uint8) Backoff {
 	}
 	backoff := byClass[class]
 
-	// The authentication backoff can grow very long, but one misconfigured node should not delay dials to the others
-	// (rule wrong-secret). Until every node has rejected the secret, use the shorter cap for lost connections, raised
-	// to Auth.Base if necessary.
+	// Use a lower cap until every node has rejected the secret (rule wrong-secret). The authentication backoff can grow
+	// very long, and one misconfigured node should not delay dials to the others.
 	if class == classAuth && !m.allRefused() {
 		backoff.Cap = min(b.Auth.Cap, max(b.Auth.Base, b.Lost.Cap))
 	}
@@ -150,11 +149,11 @@ func (m *Machine) handleError(c *conn, code []byte) {
 		m.count(probeBackoffNoLeader)
 		m.hint = 0
 
-		// Bring the dial timeout back down. During a long election, the client cycles through the nodes many times, and
-		// a single unresponsive node would otherwise double the timeout on every cycle.
+		// Reset the dial timeout. During a long election we cycle through the nodes many times, and a single
+		// unresponsive node would otherwise double the timeout on every cycle.
 		//
-		// However, this error may come from a partitioned follower while the real leader is just slow to accept
-		// connections. If a dial to a reported leader has timed out, keep the longer timeout that resulted.
+		// If we raised the timeout for a hinted leader, keep that increase. The leader may just be slow to accept
+		// connections, and this error may come from a partitioned follower.
 		m.dialDoublings = m.hintDoublings
 		m.closeCurrent(ReasonNoLeader)
 	case wire.CodeNotActive:

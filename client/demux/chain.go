@@ -3,8 +3,8 @@ package demux
 // chain is a pair of doubly linked lists, one for releases and one for acquires. The elements are slots, which are
 // indexes into a slab. Each slot is in at most one list, and slot 0 means none.
 //
-// container/list is not used because it allocates every element. It makes BenchmarkAcquireRelease take 17 to 34% longer
-// and BenchmarkCopyFrom take four times as long.
+// We avoid container/list because it allocates every element. With container/list, BenchmarkAcquireRelease takes 17% to
+// 34% longer and BenchmarkCopyFrom takes four times as long.
 type chain struct {
 	links []neighbors // indexed by slot
 	ends  [numSides]ends

@@ -16,8 +16,8 @@ type conn struct {
 	// checkBy is the deadline for the reply to the leader check, or Never if no reply is expected. The first check is
 	// part of the handshake and shares the dial's deadline.
 	//
-	// Later checks time out in two stages. When checkBy first passes, checkOverdue is set and checkBy is extended. When
-	// it passes again, the connection is closed. Replies to other requests can postpone the close until checkLimit.
+	// Later checks time out in two stages. On the first timeout, we set checkOverdue and extend checkBy. On the second,
+	// we close the connection. If the node is still answering other requests, we may wait until checkLimit.
 	checkBy      Time
 	checkLimit   Time
 	checkOverdue bool
@@ -249,9 +249,9 @@ func (m *Machine) expireConnection(by Time) {
 	}
 }
 
-// extendCheck gives the node more time to answer a leader check whose deadline has passed (rule overdue). The first
-// call marks the reply as overdue and always extends the deadline. Later calls extend it only if the node is still
-// answering other requests. Releases time out in the same way.
+// extendCheck gives the node more time to answer a leader check (rule overdue). The first call marks the reply as
+// overdue and always extends the deadline. Later calls extend the deadline only if the node is still answering other
+// requests. This mirrors how we handle overdue releases.
 func (m *Machine) extendCheck(c *conn) {
 	if c.checkOverdue {
 		c.checkBy = max(c.checkBy, m.awaitedUntil(c.checkLimit))
@@ -264,9 +264,9 @@ func (m *Machine) extendCheck(c *conn) {
 	c.checkLimit = m.missingAtLatest()
 }
 
-// connectionTimer returns the earliest deadline on the current connection c, or Never if there is none. It also returns
-// the reason to report if that deadline passes. The dial, a leader check, a write, and failover during shutdown can
-// each impose a deadline.
+// connectionTimer returns the earliest deadline on the current connection c, or Never if there is none. It considers
+// the dial, leader check, write and shutdown failover deadlines. It also returns the reason to report if the deadline
+// passes.
 func (m *Machine) connectionTimer(c *conn) (Time, Reason) {
 	at, reason := c.checkBy, ReasonDial
 	if c.handshakeDone {

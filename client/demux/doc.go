@@ -1,6 +1,6 @@
 // Package demux is the core of the Ticketing client: a pure state machine that makes every protocol decision. It
-// matches replies to requests, decides when to close a connection and when to dial the next, and determines the
-// outcome of each operation.
+// matches replies to requests, decides when to open and close connections, and determines the outcome of each
+// operation.
 //
 // The package does no I/O and never reads a clock. An I/O loop, in package client or in the simulator, feeds it inputs
 // and performs the resulting effects. [Core] documents the loop's responsibilities.
@@ -13,8 +13,8 @@
 //
 //   - A request is a caller's acquire or release. It is "queued" until it is handed to the I/O loop in an
 //     [EffectWrite], "writing" until the matching [InputWrote], and "sent" if the transport accepted at least one of
-//     its bytes. It is "in flight" while writing or sent, and "settled" once its outcome is reported. Each connection
-//     it is sent on counts as one attempt.
+//     its bytes. It is "in flight" while writing or sent, and "settled" once its outcome is reported. Sending a
+//     request on a connection counts as one attempt.
 //   - A "kept waiter" is a sent acquire whose call has already returned. It stays in the table so that its reply can
 //     still be matched.
 //   - A reply is "overdue" once it is later than expected, which triggers a leader check. It is "missing" once the

@@ -4,9 +4,9 @@ import "ticketing/client/wire"
 
 // phase indicates whether an open connection may carry requests and, if not, what it is waiting for.
 //
-// A leader check is a release that frees nothing. The leader answers it like any other release, whereas other nodes
-// send a redirect or an error. This lets the client confirm that it has reached the leader without risking a real
-// request (rule handshake).
+// Before sending requests, the client confirms that it has reached the leader (rule handshake). It does so with a
+// leader check, a harmless release that frees nothing. The leader replies as usual, while other nodes send a redirect
+// or an error.
 //
 // A new connection goes through the phases "unchallenged", "challenged", "checking" and "ready". The check is repeated
 // if the node announces a different leader (rule one-hint) or is slow to respond (rules overdue, heartbeat).
@@ -36,9 +36,9 @@ func (c *conn) appendCheck() {
 	c.phase = checking
 }
 
-// handleCheckReply marks c ready after a successful leader check. The reply shows that the node accepts the secret, so
-// earlier authentication failures are cleared. The backoffs and dial timeout are not reset, because a broken node can
-// pass every leader check and still fail every request (rule proven).
+// handleCheckReply marks c ready after a successful leader check and clears any earlier authentication failures. It
+// does not reset the backoffs or the dial timeout, because a broken node can pass the check and still fail every
+// request (rule proven).
 func (m *Machine) handleCheckReply(c *conn) {
 	if c.handshakeDone {
 		m.count(probeHeartbeatAnswered)
@@ -57,9 +57,8 @@ func (m *Machine) handleCheckReply(c *conn) {
 	m.postponeFailover(c)
 }
 
-// prove records that c delivered a reply to a request. Such a reply is the only reliable evidence that the node is
-// serving clients (rule proven). prove therefore resets the backoffs and the dial timeout. If the connection later
-// closes, the client redials the same node unless it has a leader hint.
+// prove records that c's node answered a request, which is the only reliable sign of a working node (rule proven). It
+// resets the backoffs and the dial timeout. If c later closes, we redial the same node unless we have a leader hint.
 func (m *Machine) prove(c *conn) {
 	if !c.proven {
 		m.count(probeProvenAnswered)
@@ -93,7 +92,7 @@ func (m *Machine) noteOverdue() {
 	c.requireCheck()
 }
 
-// missingAt returns when to give up on a reply that just became overdue, assuming no other replies arrive.
+// missingAt returns the new deadline for a reply that just became overdue, assuming no other replies arrive.
 //
 // The timeout starts now rather than when the reply was due. If the process was paused for a minute, the reply may
 // already be in the socket buffer, and the I/O loop needs time to read it.
@@ -102,25 +101,24 @@ func (m *Machine) missingAt() Time { return after(m.now, Time(m.opts.ReplyStall)
 // missingAtLatest returns when to give up on a reply that just became overdue, even if other replies keep arriving.
 func (m *Machine) missingAtLatest() Time { return after(m.now, Time(m.opts.ReplyStallMax)) }
 
-// awaitedUntil returns when to stop waiting for an overdue reply. Whenever the node answers another request, the
-// deadline moves to ReplyStall after that answer, but never beyond limit. The result may be in the past.
+// awaitedUntil returns the extended deadline for an overdue reply: ReplyStall after the node last answered a request,
+// capped at limit. The result may be in the past.
 //
 // Waiting for a slow node is better than closing the connection. Closing would make all in-flight acquires
 // Indeterminate, and any locks granted to them would stay held until their leases expired.
 func (m *Machine) awaitedUntil(limit Time) Time { return min(m.current().worksUntil, limit) }
 
-// worksDespiteCheck reports whether releases may be sent on c even though a leader check is still unanswered. This is
-// allowed if the node appears to be merely slow: a reply was overdue, but the node recently answered a request. It is
-// not allowed if the node has announced a different leader since the last successful check.
+// worksDespiteCheck reports whether we may send releases on c while a leader check is in flight. We allow this if the
+// node is slow but still answering requests, unless it has announced a different leader.
 //
-// Without this exception, releases could expire in the queue before a slow node answered the check. Acquires still
-// wait, because they would only add to the node's load.
+// Without this exception, releases could expire in the queue while waiting for the check. Acquires still have to wait,
+// because they would only add to the node's load.
 func (m *Machine) worksDespiteCheck(c *conn) bool {
 	return c.phase == checking && c.worksUntil > m.now && !c.superseded
 }
 
-// awaitsAcquire reports whether any acquire is in flight, in which case the connection needs heartbeats. Releases do
-// not need them, because an unanswered release becomes overdue and triggers a leader check before a heartbeat is due.
+// awaitsAcquire reports whether any acquire is in flight. Only acquires need heartbeats: an unanswered release triggers
+// its own leader check before a heartbeat is due.
 func (m *Machine) awaitsAcquire() bool {
 	return m.pending.all.len(acquires) > m.pending.queue.len(acquires)
 }
@@ -130,8 +128,8 @@ func (m *Machine) postponeHeartbeat(c *conn) {
 	c.heartbeatDue = after(m.now, Time(m.opts.Heartbeat+m.opts.Grace))
 }
 
-// heartbeatAt returns when to send a leader check if c stays silent (rule heartbeat). It returns Never if a check is
-// already due or in flight, or if no acquire is waiting for a reply.
+// heartbeatAt returns the time of the next leader check, assuming c stays silent (rule heartbeat). It returns Never if
+// a check is already due or in flight, or if no acquire is waiting for a reply.
 func (m *Machine) heartbeatAt(c *conn) Time {
 	if (c.phase == ready || c.phase == checkOnDemand) && m.awaitsAcquire() {
 		return c.heartbeatDue

@@ -100,9 +100,8 @@ func (x *index) remove(key uint64, slot int32) {
 		i = x.next(key, i)
 	}
 
-	// Searches stop at the first free cell, so simply clearing cell i could make later entries unreachable. Instead,
-	// fill the gap with the next entry whose probe sequence passes through it, and repeat for the gap that entry leaves
-	// behind. The mask makes positions and distances wrap around.
+	// Searches stop at the first free cell, so leaving a gap at i could make later entries unreachable. Shift those
+	// entries back to fill the gap, but never move an entry before its home position. The mask handles wraparound.
 	mask := len(x.cells) - 1
 	for j := (i + 1) & mask; x.cells[j].key != 0; j = (j + 1) & mask {
 		if home := x.home(x.cells[j].key); (j-home)&mask >= (j-i)&mask {

@@ -20,13 +20,13 @@ type Options struct {
 	// Secret is used to answer each connection's challenge (rule handshake). It may be empty. It never appears in an
 	// error, log or dump (rule redact).
 	Secret string
-	// OwnerBase is added to a counter, modulo 2^64, to form each acquire's owner (rule owners). Choose it at random so
-	// that different clients' owner ranges do not overlap.
+	// OwnerBase is the starting point for owner IDs: each acquire uses OwnerBase plus a counter, modulo 2^64. Choose a
+	// random value so that IDs from different clients do not collide. See rule owners in POLICY.md.
 	OwnerBase uint64
 	// Jitter seeds the backoff jitter. Zero disables jitter.
 	Jitter uint64
-	// First is the initial value of the counters that number owners, connections and requests. It must not exceed
-	// MaxFirst. Simulations set it to mimic a client that has been running for a very long time.
+	// First is the initial value of the owner, connection and request counters. It must not exceed MaxFirst.
+	// Simulations set it to mimic a client that has been running for a very long time.
 	First uint64
 
 	// MaxAcquires limits pending acquires, including unanswered ones whose calls have returned: 1 to 2^20.
@@ -53,9 +53,9 @@ type Options struct {
 	// ReplyStallMax is how long to wait for an overdue reply while other replies keep arriving (rule overdue). It must
 	// be at least ReplyStall.
 	ReplyStallMax time.Duration
-	// Heartbeat controls when a silent connection is probed. If a reply is outstanding and the node has been silent for
-	// Heartbeat plus Grace, the client sends a leader check (rule heartbeat). An acquire that waits no longer than
-	// Heartbeat is normally answered before then. The default is 10s.
+	// Heartbeat controls when the client probes a silent connection. If a reply is outstanding and the node has been
+	// silent for Heartbeat plus Grace, the client sends a leader check (rule heartbeat). Normally, only acquires that
+	// wait longer than Heartbeat trigger a check. The default is 10s.
 	Heartbeat time.Duration
 	// ConnectTimeout is how long a request waits for a connection. An acquire uses Input.Wait instead if that is
 	// longer. ConnectTimeout also limits how long a release is retried (rules deadline, release-again).
@@ -63,8 +63,8 @@ type Options struct {
 	// DialTimeout limits a single dial, including its handshake (rule deadline). Its default lets TCP retransmit a lost
 	// SYN once.
 	DialTimeout time.Duration
-	// DialTimeoutMax caps the dial timeout, which starts at DialTimeout, doubles each time it expires, and resets when
-	// a request receives a reply. It must be at least DialTimeout.
+	// DialTimeoutMax caps the dial timeout and must be at least DialTimeout. The timeout doubles whenever a dial times
+	// out, and resets to DialTimeout once a node answers a request.
 	DialTimeoutMax time.Duration
 	// WriteStall is the timeout for a single write (rule deadline).
 	WriteStall time.Duration
@@ -171,8 +171,8 @@ func setDuration(name string, d *time.Duration, fallback time.Duration) error {
 	return nil
 }
 
-// setUpperLimit is like setDuration, but also requires *d >= least and raises the default to that minimum if necessary.
-// It is used for options that cap another option. For example, DialTimeoutMax must be at least DialTimeout.
+// setUpperLimit is like setDuration, but for an option that caps another, as DialTimeoutMax caps DialTimeout. It
+// requires *d >= least, and the default is max(least, fallback).
 func setUpperLimit(name string, d *time.Duration, least, fallback time.Duration) error {
 	if *d = cmp.Or(*d, max(least, fallback)); *d < least || *d > time.Hour {
 		return optionErrorf(name, "is %v, not in %v..1h", *d, least)

@@ -11,8 +11,8 @@ func (m *Machine) AcquireOf(owner uint64) OpID {
 	return 0
 }
 
-// owner converts an ownerCounter value to the owner ID sent on the wire (rule owners). The core stores and compares
-// counter values internally because, unlike owner IDs, they never wrap around.
+// owner converts an ownerCounter value to the owner ID sent on the wire. Owner IDs can wrap around, so the core uses
+// counter values internally. See rule owners in POLICY.md.
 func (m *Machine) owner(counter uint64) uint64 { return m.opts.OwnerBase + counter }
 
 // counterOf is the inverse of owner.

@@ -49,9 +49,9 @@ type request struct {
 	gen    Generation // the connection that carries the request; zero while queued
 	sendBy Time       // when the request stops waiting for a connection
 
-	// replyBy is the deadline for the reply. When it first passes, the overdue flag is set and the deadline is
-	// extended. When it passes again, the connection is closed. Replies to other requests can postpone the close until
-	// replyLimit. Neither field is used while the request is queued.
+	// replyBy is the reply deadline. On the first timeout, we set overdue and extend the deadline. On the second, we
+	// close the connection. If the node is still answering other requests, we keep waiting, but not past replyLimit.
+	// Both deadlines are unused while the request is queued.
 	replyBy    Time
 	replyLimit Time
 
@@ -68,9 +68,9 @@ type request struct {
 	overdue   bool  // the current attempt's reply is overdue (rule overdue)
 	promised  bool  // the caller will release the grant (acquires only); see Input.Promised
 
-	// endCause records why the request was abandoned while being written: the client shut down, or the caller of an
-	// acquire cancelled or timed out. An abandoned request is never requeued. If it turns out not to have been sent,
-	// the caller receives NotSent with this cause (rule sent-per-frame).
+	// endCause records why the request was abandoned mid-write: the client shut down, or the acquire was cancelled or
+	// timed out. We never requeue an abandoned request. If none of its bytes were sent, the caller receives NotSent
+	// with this cause (rule sent-per-frame).
 	endCause Cause
 }
 
@@ -83,8 +83,8 @@ type call struct {
 	req  int32 `state:"derived: request.firstCall"` // slot of the release
 	next int32 // slot of the next call sharing this release, or 0
 
-	// held is set if the grant being released was tracked in Machine.held. Such a call takes over the grant's share of
-	// MaxHeld instead of counting toward MaxReleases, so it is never rejected for lack of capacity (rule own-capacity).
+	// held is set if the call releases a grant from Machine.held. Such a call counts toward MaxHeld instead of
+	// MaxReleases. It always fits, because it replaces a grant that was already counted (rule own-capacity).
 	held bool
 	// cancelled is set if the call was cancelled during a write. It is settled when the write finishes.
 	cancelled bool

@@ -74,8 +74,8 @@ func (m *Machine) handleFrame(c *conn, msg *wire.Message) {
 	}
 }
 
-// match returns the slot of the request that reply answers, or 0. The request must be in flight on c and have the same
-// side (acquire or release), identifier and key (rule match). Arrival order is irrelevant (rule no-fifo).
+// match returns the slot of the request that reply answers, or 0. Under rule match, the request must be in flight on c
+// and have the same side (acquire or release), ID and key as the reply. Replies may arrive in any order (rule no-fifo).
 func (m *Machine) match(c *conn, s side, id uint64, reply *wire.Message) int32 {
 	for i := m.pending.byID.first(id); i >= 0; i = m.pending.byID.next(id, i) {
 		slot := m.pending.byID.at(i)
@@ -100,8 +100,8 @@ func (m *Machine) match(c *conn, s side, id uint64, reply *wire.Message) int32 {
 	return 0
 }
 
-// handleAcquireReply completes an acquire as Granted, TimedOut or Busy. TimedOut is not an error (rule values), and
-// Busy is not retried (rule busy). The outcome stands even if the caller cancels afterward (rule grant-wins).
+// handleAcquireReply completes an acquire as Granted, TimedOut or Busy. TimedOut is not an error, and we do not retry
+// on Busy (see rule values and rule busy). The outcome stands even if the caller cancels afterward (rule grant-wins).
 //
 // For a grant, the result contains the full lease duration rather than the time remaining, because the client cannot
 // know when the lease began (rule lease-start).
@@ -190,9 +190,8 @@ func (m *Machine) handleReleaseReply(c *conn, reply *wire.Message) {
 	m.settle(slot, result{outcome: NotFound})
 }
 
-// unmatchedAcquire handles a reply that matches no pending acquire by closing the connection (rules unmatched,
-// wrong-key). If the reply grants a lock, the client also queues a release, unless the lock might be in use (rule
-// held-grant).
+// unmatchedAcquire closes the connection when a reply matches no pending acquire (rules unmatched, wrong-key). If the
+// reply grants a lock, we also queue a release, unless the lock might be in use (rule held-grant).
 func (m *Machine) unmatchedAcquire(reply *wire.Message) {
 	if reply.Op == wire.OpGranted {
 		m.count(probeUnmatchedGranted)

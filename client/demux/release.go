@@ -3,9 +3,9 @@ package demux
 // maxAttempts is the maximum number of times a release is sent, each on a new connection (rule release-again).
 const maxAttempts = 3
 
-// release handles InputRelease by queuing the release or rejecting it immediately. Either way, the grant no longer
-// counts as held. If the same grant is already being released, the call joins that release and shares its outcome (rule
-// one-release). During shutdown, releases are accepted until draining ends (rule shut-down).
+// release handles InputRelease. It removes the grant from m.held, then queues or rejects the release. Concurrent calls
+// for the same grant share one request and its outcome (rule one-release). During shutdown, we keep accepting releases
+// until draining ends (rule shut-down).
 func (m *Machine) release(in *Input) {
 	mustBeValid(checkRelease(in.Key, in.Token))
 	m.mustBeNew(in.Op)
@@ -70,9 +70,8 @@ func (m *Machine) cancelCall(callSlot int32) {
 	r := m.pending.reqs.at(slot)
 	switch {
 	case r.stage == writing:
-		// The outcome (NotSent or Indeterminate) is unknown until the write returns, so just mark the call as
-		// cancelled. If every caller has now cancelled, close the connection to unblock the write in case it is
-		// stalled.
+		// We cannot choose between NotSent and Indeterminate until the write returns, so just mark the call as
+		// cancelled. If every caller has now cancelled, close the connection to interrupt the write.
 		m.count(cancelProbes[writing])
 		m.pending.calls.at(callSlot).cancelled = true
 		if m.pending.allCancelled(r) {

@@ -5,9 +5,9 @@ import "ticketing/client/wire"
 // flush builds and emits the next write on the current connection, if there is something to send and no write is
 // outstanding.
 //
-// Once the connection is ready, each write contains orphan releases first, then callers' releases, then acquires (rule
-// order). Requests are added to the pending table before they are written, so even an immediate reply can be matched
-// (rule register-first).
+// Once the connection is ready, flush writes orphan releases, then callers' releases, then acquires (see rule order in
+// POLICY.md). Every request is already in the pending table, so we can match even an immediate reply (rule
+// register-first).
 //
 // While the connection is not ready, flush writes only the digest and leader checks (rule handshake). As an exception,
 // it sends releases to a node that is slow but still answering requests (rule overdue).
@@ -148,9 +148,9 @@ func (m *Machine) wrote(c *conn, n int, failed bool) {
 	}
 }
 
-// frameSent handles a request that was at least partly sent by the write that just finished. If c is still open, the
-// request starts waiting for its reply. Otherwise no reply can arrive, so the request is settled or retried. frameSent
-// reports whether the request was requeued.
+// frameSent updates a request after some or all of its frame was written. If c is still open, the request now waits for
+// its reply. Otherwise no reply can arrive, so frameSent settles or requeues the request. It reports whether the
+// request was requeued.
 func (m *Machine) frameSent(c *conn, slot int32) bool {
 	r := m.pending.reqs.at(slot)
 	r.attempts++
@@ -162,8 +162,8 @@ func (m *Machine) frameSent(c *conn, slot int32) bool {
 	case c.state == open:
 		r.stage = sent
 
-		// An acquire normally fails as soon as its reply is overdue or shutdown begins. If that happened during the
-		// write, the outcome was not yet known. Now that the request is known to be sent, report Indeterminate.
+		// If the acquire became overdue or shutdown began during the write, we put off failing the call. Now that we
+		// know the request was sent, report Indeterminate.
 		if r.side == acquires && (r.overdue || m.shuttingDown) {
 			m.keep(slot)
 		}
@@ -181,9 +181,8 @@ func (m *Machine) frameSent(c *conn, slot int32) bool {
 	return false
 }
 
-// frameUnsent handles a request that the last write did not send at all. The server never saw the request, so it is
-// requeued for the next connection unless it was abandoned mid-write (rule unsent-moves). frameUnsent reports whether
-// the request was requeued.
+// frameUnsent requeues a request after a write sent none of its bytes (rule unsent-moves). If the request was abandoned
+// mid-write, frameUnsent settles it instead. It reports whether the request was requeued.
 func (m *Machine) frameUnsent(slot int32) bool {
 	r := m.pending.reqs.at(slot)
 	if dropped := m.settleCancelled(slot); dropped {

@@ -24,8 +24,8 @@ func validKey(key []byte) bool {
 	return len(key) >= 1 && len(key) <= MaxKey && utf8.Valid(key)
 }
 
-// CheckAddr returns an error unless addr can be sent in a frame: it must be 1 to MaxAddr bytes of valid UTF-8 without
-// LF.
+// CheckAddr checks that addr can be sent in a frame. An address must be 1 to MaxAddr bytes of valid UTF-8 and must not
+// contain a line feed.
 func CheckAddr(addr string) error {
 	if len(addr) < 1 || len(addr) > MaxAddr || !utf8.ValidString(addr) || strings.Contains(addr, "\n") {
 		return fmt.Errorf("wire: address %.40q (%d bytes) is not 1 to %d bytes of UTF-8 without LF",

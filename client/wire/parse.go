@@ -8,9 +8,10 @@ import (
 	"unicode/utf8"
 )
 
-// An Error describes why a frame is invalid. Invalid frames are fatal to the connection (rule fatal). An Error contains
-// no frame data, so it is safe to log (rule redact). Its String method returns the error code that a server sends when
-// it rejects an invalid request.
+// An Error describes why a frame is invalid. It contains no frame data, so it is safe to log (rule redact). The String
+// method returns the error code that a server would send to the client.
+//
+// Any invalid frame ends the connection (see rule fatal in PROTOCOL.md).
 type Error uint8
 
 // Errors returned by the parsers.
@@ -114,8 +115,8 @@ func parse(buf []byte, m *Message, first, last Op) (int, error) {
 	return n, nil
 }
 
-// cutTail returns the bytes from start up to the next line feed, along with the total frame length. The length is 0 if
-// the frame is incomplete or too long.
+// cutTail returns the bytes before the first line feed in buf[start:], along with the total frame length. The length is
+// 0 if the frame is incomplete or too long.
 func cutTail(buf []byte, start int) (tail []byte, n int, err error) {
 	if len(buf) <= start {
 		return nil, 0, nil

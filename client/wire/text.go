@@ -13,7 +13,7 @@ import (
 //	moved node-b:5225
 //	error no_leader
 //
-// It omits nonces, digests and the reasons of unknown errors (rule redact), and escapes unprintable characters.
+// String escapes unprintable characters. It omits nonces, digests and unrecognized error text (rule redact).
 func (m Message) String() string {
 	return m.Describe(func(field string, n uint64) string { return fmt.Sprintf(", %s %d", field, n) }, true)
 }

@@ -107,7 +107,7 @@ func (p *program) buildWorker(ctx context.Context) error {
 }
 
 // guest returns the path of the client's WebAssembly binary, with all mutants compiled in. The first call builds the
-// binary. It also loads the binary once, so that the workers will find its native code already cached.
+// binary and warms the native code cache for the workers.
 func (p *program) guest(ctx context.Context, client string) (file string, err error) {
 	file = p.guestFile(client)
 	return file, p.once(file, func() error {

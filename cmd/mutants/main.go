@@ -3,7 +3,7 @@
 // the module.
 //
 //	mutants                  run the built-in mutants
-//	mutants --dir DIR        run your own: create each DIR/*.patch with git diff in the module root
+//	mutants --dir DIR        run the mutants in DIR/*.patch (create them with git diff in the module root)
 //	mutants --generic        generate small changes to the client's syntax tree, such as swapping an operator
 //
 // Each mutant is first tested with a sweep. If it survives, the command runs the tests of the mutated packages. Mutants
@@ -55,7 +55,7 @@
 //
 //   - other (the default): the bug is in a codec, the API, the I/O loop or the tooling rather than in request matching
 //   - rule ID: the mutant breaks the given basic rule, which applies to every client
-//   - guarantee ID: the mutant breaks the given invariant, or the stricter version of it in our core's policy
+//   - guarantee ID: the mutant breaks the given invariant, or its stricter counterpart in our core's policy
 //   - policy: the mutant changes only behavior that the protocol leaves up to the client
 //
 // The label "legal" marks a change that the contract allows. These legal variants, defined in

@@ -34,9 +34,8 @@ func init() {
 }
 `
 
-// reproduce tests the reproduction command that a sweep prints when it finds a failure. It runs the command in a new
-// process and verifies that the same failure occurs. The command is changed in two ways: a mutated binary replaces "go
-// run PACKAGE", and --record is added to capture the result.
+// reproduce runs the command printed by a failed sweep and checks that the same failure occurs in a new process. We
+// replace "go run PACKAGE" in the command with a mutated binary, and add --record to capture the result.
 func (p *program) reproduce(ctx context.Context, id int, k job.Kill) error {
 	binary := p.file("ticketsim")
 	err := p.once(binary, func() error { return p.goBuild(ctx, "build", "-o", binary, "./cmd/ticketsim") })

@@ -136,8 +136,8 @@ func (m module) run(ctx context.Context, o *options, report func(r result, total
 	})
 }
 
-// try tests one mutant, records the details in r, and returns the outcome. The mutant counts as killed only if the
-// failing test passes on the unmutated code.
+// try tests one mutant, records the details in r, and returns the outcome. A test failure counts as a kill only if the
+// same test passes on the unmutated code.
 func (p *program) try(ctx context.Context, id int, r *result, o *options) (outcome, error) {
 	mutated, err := p.programOf(ctx, r.mutant)
 	if err != nil {
@@ -187,8 +187,8 @@ func (p *program) tryTests(ctx context.Context, mutated *program, id int, r *res
 	return survived, nil
 }
 
-// trySweeps tests a mutant on several ranges of seeds, and records in r how many seeds and how much CPU time that took.
-// The mutant counts as killed only if every range contains a failing seed.
+// trySweeps tests a mutant on several seed ranges and records the seed counts and CPU times in r. The mutant counts as
+// killed only if every range contains a failing seed.
 func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *result, o *options) (outcome, error) {
 	j := job.Job{Spec: sim.Spec{Scenario: r.scenario}, Count: o.Seeds}
 	if err := j.Set("client", r.client); err != nil {
@@ -232,8 +232,8 @@ func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *re
 	return killedBySweep, nil
 }
 
-// tryScope tests a mutant with the model checker, using the scope named in the mutant's header. If the mutant is
-// labeled as breaking a particular invariant, all other invariants are disabled.
+// tryScope runs the model checker on a mutant, using the scope from the mutant's header. If the mutant's label names an
+// invariant, we disable all other invariants.
 func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *result) (outcome, error) {
 	if r.client != spec.Core {
 		return notRun, errors.New("only the core can be model-checked")

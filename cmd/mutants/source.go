@@ -164,9 +164,9 @@ func (s *source) skeleton() string {
 	return b.String() + s.text[last:]
 }
 
-// setFiles records a mutant's changes, given the new contents of the files it modifies. If only function bodies
-// changed, it stores just those bodies; otherwise it stores the whole files. If the mutant does not list any packages
-// to test, setFiles selects the modified packages.
+// setFiles records the changes that mutant x makes, given the new contents of the modified files. If only function
+// bodies changed, we store just those bodies; otherwise we store whole files. If x.tests is nil, it defaults to the
+// modified packages.
 //
 // The original files must already be loaded into m.files.
 func (m module) setFiles(x *mutant, files map[string]string) {
@@ -188,9 +188,9 @@ func (m module) setFiles(x *mutant, files map[string]string) {
 	}
 }
 
-// compare compares s with a mutated version of the same file and returns the function bodies that differ. It returns
-// false if the mutation cannot be applied by swapping function bodies. This happens if other code changed too, or if a
-// changed function has an unnamed parameter or receiver (see canForward).
+// compare returns the function bodies that differ between s and a mutated copy of the file. It returns false if
+// anything else differs, or if a changed function has an unnamed parameter or receiver (see canForward). Such a
+// mutation cannot be applied by swapping function bodies.
 func (s *source) compare(changed string) (all []change, ok bool) {
 	other, err := parse(s.path, changed)
 	if err != nil || s.skeleton() != other.skeleton() {
@@ -223,8 +223,8 @@ var selectedMutant, _ = strconv.Atoi(os.Getenv("` + job.SelectorEnv + `"))
 `
 
 // render returns the file's text with the mutants added. Each mutated body becomes a separate function, which the
-// original function calls when that mutant is enabled. Line directives make the compiler report errors in mutant N
-// under the file name "mutantN".
+// original function calls when that mutant is enabled. We add line directives so that compile errors identify the
+// mutant, using "mutantN" as the file name.
 func (s *source) render() string {
 	var b, variants strings.Builder
 	last := 0

@@ -62,8 +62,8 @@ func (t *table) ofInvariant(id string) tally {
 	return t.tally(func(r result) bool { return r.invariant == id })
 }
 
-// verdict returns an error if mutation testing failed. If the results do not meet the requirements (see shortfalls),
-// the error wraps errFellShort. If the only problem is that some mutants could not be run, it is a plain error.
+// verdict returns an error wrapping errFellShort if the results do not meet the requirements (see shortfalls).
+// Otherwise, it returns a plain error if any mutant could not be run.
 func (t *table) verdict() error {
 	if problems := t.shortfalls(); problems != nil {
 		return fmt.Errorf("%w: %s", errFellShort, strings.Join(problems, "; "))
@@ -106,8 +106,8 @@ func (t *table) shortfalls() (problems []string) {
 		if t.options.checks.Invariants()&rule.SetOf(r.ID) == 0 {
 			continue
 		}
-		// Many basic rules have a stricter counterpart among the policy checks. The stricter check catches the mutant
-		// first, so we cannot expect the basic rule to report it.
+		// Skip basic rules when policy checks are enabled. Many basic rules have a stricter policy counterpart that
+		// would catch their mutants first.
 		if r.Kind == rule.Basic && t.options.checks.Has(spec.CheckPolicy) {
 			continue
 		}
@@ -119,8 +119,8 @@ func (t *table) shortfalls() (problems []string) {
 }
 
 // print writes the totals and one row per mutant. Unexpected results come first, followed by the mutants that were
-// hardest to kill. Each row shows how many seeds and how much CPU time it took to kill the mutant, as the median and
-// maximum over all seed ranges.
+// hardest to kill. Each row shows the number of seeds and the CPU time needed for a kill (median and maximum across
+// seed ranges).
 func (t *table) print(w io.Writer, all bool) {
 	if t.options.Explore {
 		t.printExplored(w)

@@ -5,10 +5,10 @@
 //	ticketd    # one node on 127.0.0.1:5225
 //	ticketd --listen 127.0.0.1:5225,127.0.0.1:5226 --rotate-leader 5s --secret-file FILE
 //
-// With --wire 0.4, ticketd serves version 0.4.0 clients instead, although it does not support their key sets. In this
-// mode there must be 1, 3 or 5 nodes, and clients must list the nodes in the same order as --listen. The secret, if
-// set, must be at least 16 bytes long. If there are several nodes, clients must also know the cluster's fingerprint. To
-// set the fingerprint, put a hexadecimal value in TICKETING_IDENTITY_FINGERPRINT; the default is 32 bytes of 0x07.
+// With --wire 0.4, ticketd serves version 0.4.0 clients instead. Multi-key requests (key sets) are not supported. In
+// this mode there must be 1, 3 or 5 nodes, and clients must list the nodes in the same order as --listen. The secret,
+// if set, must be at least 16 bytes long. If there are several nodes, clients must also know the cluster's fingerprint,
+// which defaults to 32 bytes of 0x07. To change it, set TICKETING_IDENTITY_FINGERPRINT to a hexadecimal value.
 //
 // The secret comes from --secret-file or TICKETD_SECRET. It may be empty only if all nodes listen on loopback.
 //

@@ -138,8 +138,8 @@ func (c *exploreCmd) runFlags(scope string) *runCmd {
 	return &runCmd{Record: name + ".replay", HTML: name + ".html"}
 }
 
-// replacesRecord reports whether the scope's replay file in the --out directory may be overwritten. This is allowed
-// only if the file holds an earlier counterexample for the same scope, so that we never destroy an unrelated file.
+// replacesRecord reports whether we may overwrite the scope's replay file in the --out directory. To protect unrelated
+// files, we overwrite only an earlier counterexample for the same scope.
 func (c *exploreCmd) replacesRecord(scope string) bool {
 	if c.Out == "" {
 		return false

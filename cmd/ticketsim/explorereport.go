@@ -16,8 +16,8 @@ import (
 	"ticketing/sim/tool/report"
 )
 
-// checksOf returns the names of the checks that the model checker performs: first the ones the user selected, then the
-// ones that are always enabled. It omits checks that can never fail because the model checker's runs are too short.
+// checksOf returns the names of the model checker's checks: first the ones the user selected, then the ones that are
+// always enabled. It omits checks that cannot fail in the model checker's short runs.
 func checksOf(selected spec.Checks) (names []string) {
 	for name, checks := range selected.Named {
 		if checks&^spec.Checks(explore.CannotFail) != 0 {

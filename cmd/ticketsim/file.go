@@ -72,7 +72,7 @@ type output struct {
 
 // checkOutputs validates a command's output paths before the command does any work. It returns an error if an output
 // file's directory is missing, or if the file would overwrite an input or another output. The input "-" means stdin.
-// Other inputs are ignored unless they name existing files.
+// Input files that do not exist are ignored.
 func (t *tool) checkOutputs(inputs []string, outputs ...output) error {
 	for i, o := range outputs {
 		if o.name == "" {

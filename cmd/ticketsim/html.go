@@ -8,8 +8,8 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// writePage implements --html. The page shows the original run and, if shrinking made it shorter, the shrunk run. The
-// command argument is the command line that reproduces the original run.
+// writePage implements --html. The page always shows the original run, and includes the shrunk run if it is shorter.
+// The command argument is the command line that reproduces the original run.
 func (c *runCmd) writePage(s *sweep.Session, original, shrunk *replay.File, command string) error {
 	if c.HTML == "" {
 		return nil

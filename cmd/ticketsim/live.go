@@ -231,8 +231,8 @@ func (c *liveCmd) check(t *tool, r *live.Result, runErr error) error {
 	return errors.Join(err, runErr)
 }
 
-// describeOutage returns a message that says when the service last replied. The message includes both the elapsed time,
-// which the history uses, and the wall-clock time, which helps when searching the service's logs.
+// describeOutage returns a message saying when the service last replied. It gives both elapsed and wall-clock time, so
+// that users can find that moment in the history and in the service's logs.
 func describeOutage(o *live.Outage) string {
 	if o.LastReply.IsZero() {
 		return fmt.Sprintf("the service stopped answering before its first reply; the last error: %v", o.Err)

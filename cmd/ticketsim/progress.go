@@ -135,8 +135,8 @@ func (p *progress) text(took time.Duration) string {
 	return fmt.Sprintf("%s, %s %v left", line, qualifier, time.Duration(seconds+0.5)*time.Second)
 }
 
-// formatRate formats the per-second rate of n events over the given duration, for example "1,076". Rates below 10 are
-// shown with two significant digits, as in "2.5" or "0.042".
+// formatRate formats n/took as a rate per second, such as "1,076". Rates below 10 have two significant digits, as in
+// "2.5" or "0.042".
 func formatRate(n uint64, took time.Duration) string {
 	rate := float64(n) / max(took.Seconds(), 1e-9)
 	if rate == 0 || rate >= 10 {

@@ -280,8 +280,8 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 
 // runSeed runs a seed and records its random draws. It skips recording a long run unless a flag requires it.
 func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runReport) (*replay.File, sim.Result, error) {
-	// Do the determinism check (--repeat) before any other run, as a sweep does when it examines a failure. A buggy
-	// client can leak state between runs in the same process, so running anything else first could change the result.
+	// Run the determinism check (--repeat) first. A buggy client can leak state between runs in the same process, so an
+	// earlier run could change the result. Sweeps use the same order when examining a failure.
 	first, err := s.Run(seed, sim.Config{Spec: spec, FailFast: true, Repeat: c.Repeat, Start: func(h *trace.Header) {
 		r.timeline = &timeline.Timeline{Run: timeline.Run{Parameters: h.Parameters}}
 	}})

@@ -114,9 +114,9 @@ type clientFlags struct {
 const clientFlagHelp = "Client to test: the built-in client's state machine (core, the default), the entire " +
 	"built-in client (full), or your own Go package."
 
-// permit returns an error if the user has not authorized running the client that s specifies. The client must match the
-// --client or --driver flag. If neither flag is set, only built-in clients are allowed. This prevents an untrusted
-// replay file from making us compile or run arbitrary code.
+// permit checks that the user allows us to run the client named in s. The client must match the --client or --driver
+// flag. If neither flag is set, only built-in clients are allowed. This prevents an untrusted replay file from making
+// us compile or run arbitrary code.
 func (f clientFlags) permit(s sim.Spec) error {
 	named, _ := sim.Spec{Client: string(f.Client), Driver: f.Driver}.Canonical() // Kong rejects setting both.
 	absent := f == clientFlags{}
@@ -139,8 +139,8 @@ func (f clientFlags) permit(s sim.Spec) error {
 // A clientFlag is the value of --client. It is empty if the flag is absent.
 type clientFlag string
 
-// UnmarshalText accepts the name of a built-in client or the path of a directory. Saved results identify a client by
-// its path, so the path is normalized to make "./foo" and "./foo/" count as the same client.
+// UnmarshalText accepts a built-in client name or a directory path. It cleans the path so that "./foo" and "./foo/"
+// count as the same client in saved results.
 func (c *clientFlag) UnmarshalText(text []byte) error {
 	name := filepath.ToSlash(string(text))
 	switch {

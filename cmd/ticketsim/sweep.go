@@ -232,8 +232,8 @@ func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sw
 	return r, early
 }
 
-// withoutFiles merges new and stored findings when the output directory has become unusable. The replay files in that
-// directory may be gone, so it clears the file name of each stored finding that can be reproduced from a seed instead.
+// withoutFiles merges new and stored findings after the output directory has become unusable. If a stored finding can
+// be reproduced from a seed, we clear its ReplayFile, since the file may be gone.
 func withoutFiles(found, stored []sweep.Finding) []sweep.Finding {
 	for _, f := range stored {
 		if f.Runs > 0 {

@@ -59,8 +59,8 @@ func (r *sweepReport) check(ctx context.Context) (err error) {
 	return errors.Join(err, checkFindings(r.found, r.Findings), context.Cause(ctx))
 }
 
-// checkFindings returns an error if any finding still fails or has an unreadable replay file. To avoid duplicate
-// messages, it skips failures that have already been reported.
+// checkFindings returns an error if any finding is still failing or its replay file is unreadable. It skips failures
+// that have already been reported.
 func checkFindings(found, reported []sweep.Finding) (err error) {
 	for _, f := range found {
 		if f.Replay == sweep.Unreadable {

@@ -36,12 +36,12 @@ type Row struct {
 	// Default is the rate used unless the scenario draws or sets one. A value of n means 1 in n, and 0 means never.
 	Default uint16
 
-	// Family, if set, is the more general fault of which this fault is a variant. For example, ByzantineDrop is a
-	// variant of Tamper. A variant can be enabled or disabled but has no rate of its own. When the simulator decides to
-	// inject the general fault, it picks one of the enabled variants, and the trace shows that variant.
+	// Family, if set, makes this fault a variant of a more general one. For example, ByzantineDrop is a variant of
+	// Tamper. A variant can be enabled or disabled but has no rate of its own. To inject the general fault, the
+	// simulator picks an enabled variant and records that variant in the trace.
 	Family Fault
-	// After is another fault that creates opportunities for this one. For example, a crash can lose data (CrashLoss)
-	// only if something crashes (NodeCrash). A user who enables this fault implicitly enables the other as well.
+	// After is the fault that makes this one possible. For example, CrashLoss can lose data only after a crash, so
+	// enabling CrashLoss also enables NodeCrash.
 	After Fault
 	// Nodes is the minimum cluster size for the fault, or 0 if a single node is enough.
 	Nodes int
@@ -53,8 +53,8 @@ type Row struct {
 	Breaks string
 	// VisibleToCallers is true if callers can observe the violated assumption in roughly a third of runs or more.
 	VisibleToCallers bool
-	// PassesLeaderCheck is true if the fault breaks a node permanently, but in such a way that the node still passes a
-	// client's leader check. Such a node is called a false leader.
+	// PassesLeaderCheck is true if the fault creates a false leader: a permanently broken node that still passes a
+	// client's leader check.
 	PassesLeaderCheck bool
 	// Suspends is true if the fault stops the client for the duration given by the trace event's Pause field.
 	Suspends bool
@@ -77,7 +77,7 @@ const (
 	Release    Opportunity = "release"
 
 	// Run marks a fault that results from the run's configuration, such as an overflow caused by a small buffer. These
-	// faults are not injected at random during the run, so all that matters is whether the rate is zero.
+	// faults are not injected at random, so any nonzero rate simply enables the fault.
 	Run Opportunity = "run"
 )
 
@@ -89,7 +89,7 @@ const (
 	// InBursts limits the fault to fault bursts, leaving healthy periods in which the client must recover.
 	InBursts When = iota
 	// WhileWorking allows the fault both during and between fault bursts, until the callers start their last acquire.
-	// The fault is never injected in the final recovery phase, because replies must arrive on time in that phase.
+	// This excludes the final recovery phase, when replies must arrive on time.
 	WhileWorking
 	// Always allows the fault at any time. Use it only for faults that cannot prevent a correct client from recovering.
 	Always
@@ -100,8 +100,8 @@ type Swarm struct {
 	// OneIn lists the possible rates. A value of n means 1 in n opportunities, and 0 means never. Order matters because
 	// shrinking prefers the first entry and replay files store an index into the list.
 	OneIn []uint16
-	// Even makes every run pick uniformly from the rates in OneIn. If Even is false, each run first decides at random
-	// whether to enable the fault, and uses OneIn[0] if it decides not to.
+	// Even makes every run pick uniformly from the rates in OneIn. If Even is false, the fault is enabled in a random
+	// subset of runs, and the other runs use OneIn[0].
 	Even bool
 	// Runs, if nonzero, overrides how often the fault is enabled. A value of n enables it in 1 in n runs.
 	Runs uint16

@@ -41,15 +41,15 @@
 // must come from the same clock and have unique positions. Times may have any origin but must not decrease as positions
 // increase.
 //
-//   - An operation is indeterminate if its caller crashes or it is still in flight when recording ends. Its return time
-//     is the moment the recorder finds out.
+//   - An operation is indeterminate if it is still in flight when its caller crashes or recording ends. Its return time
+//     is the moment the recorder detects the crash or stops recording.
 //   - If the client combines several release calls into one request, they count as one operation.
 //   - A grant's lease is the longer of the requested lease and the lease reported to the caller.
 //   - If a grant arrives after its caller gave up, the acquire remains indeterminate but may include the token and
 //     lease. In that case, its return time is the moment the reply was read.
-//   - A release initiated by the client rather than a caller is marked "lane". It can only end a grant that no caller
-//     relies on; see [model.History.Outcomes]. If the recorder cannot observe these releases, the header must say "lane
-//     unrecorded".
+//   - A release initiated by the client rather than a caller is marked "lane". The model ignores a lane release if a
+//     caller still relies on the grant; see [model.History.Outcomes]. If the recorder cannot observe lane releases, the
+//     header must say "lane unrecorded".
 //   - Any other release is assumed to be on behalf of the lock's holder. This is true even if it comes from a different
 //     client, because a holder may share its token.
 //   - For each reply known to be forged, add a "taint" line with the reply's token, or 0 if it has none. The checker

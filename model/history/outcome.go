@@ -33,8 +33,8 @@ func OutcomeOf(o trace.Outcome) model.Outcome {
 	return 0
 }
 
-// WaitMayBeOver reports whether an acquire has waited long enough that the client itself may have timed it out. Like
-// the "terms" guarantee in client/PROTOCOL.md, it allows one second for rounding.
+// WaitMayBeOver reports whether an acquire has waited long enough for the client's own timer to fire. It allows one
+// second for rounding (see the "terms" guarantee in client/PROTOCOL.md).
 //
 // Use it to interpret a [trace.Expired] outcome, which does not say whether the client or the server ended the wait. If
 // WaitMayBeOver returns false, the timeout must have come from the server and should be recorded as TimedOut.

@@ -30,14 +30,13 @@ type ConnID uint64
 
 // An Owner identifies an acquire.
 type Owner struct {
-	// Client is the index of the client that sent an acquire with this owner. If no client sent one, it is the client
-	// that received the owner in a reply. Client is None if the event has no owner.
+	// Client is the index of the client that used this owner in an acquire. If the owner appears only in a reply,
+	// Client is the reply's recipient. Client is None if the event has no owner.
 	Client int16
 	// N is the opaque owner value on the wire; 0 is valid.
 	//
-	// Wire 0.4 has no owners, so the simulator assigns a number to each acquire frame instead. Replies on that wire
-	// identify their request only by ID, so the simulator copies the missing fields (key, owner or token) from the
-	// request into the reply's event.
+	// Wire 0.4 has no owners, so the simulator numbers the acquire frames instead. A wire 0.4 reply identifies its
+	// request only by ID. The simulator fills in the reply event's key, owner or token from the request.
 	N uint64
 }
 
@@ -48,8 +47,8 @@ type Kind uint8
 // means Frame, Offset, and whichever of ID, Op, Key, LeaderCheck, Owner, Token, Wait, Lease and Word apply. Challenges,
 // digests and keep-alives also count as frames.
 //
-// To keep the authentication digest out of traces (rule redact), events include the raw bytes that a client wrote only
-// if those bytes are not a valid frame.
+// Events omit the raw bytes of any valid frame that a client writes. This keeps the authentication digest out of traces
+// (see rule redact in client/POLICY.md).
 //
 // When adding a kind, also add it to the appropriate group in kind.go.
 const (
@@ -58,7 +57,7 @@ const (
 	// Caller events. All of these also set Client, Incarnation and Op.
 
 	// A caller calls Acquire. Sets Key, Wait, Lease, Deadline and Recovery. Wait and Lease are the caller's values,
-	// before the client rounds them up to whole seconds (rule seconds).
+	// before rounding (see rule seconds in client/POLICY.md).
 	AcquireCalled // acquire-called
 	// A caller calls Release. Sets Key and Token.
 	ReleaseCalled // release-called
@@ -146,9 +145,9 @@ const (
 	ProcessResumed // process-resumed
 	// A clock jumps. Sets Jump and either Client or Node.
 	ClockJumped // clock-jumped
-	// A fault is injected. This kind is used for faults that have no event kind of their own. Sets Fault and, where
-	// relevant, Pause or Jump and the affected node, client or connection. For fault.Switch, Word is printable text
-	// that describes where in the client's code the goroutine was preempted.
+	// A fault is injected. This kind covers faults that have no event kind of their own. Sets Fault. May also set
+	// Pause, Jump, and the affected node, client or connection. For fault.Switch, Word is a printable description of
+	// where the client's goroutine was preempted.
 	FaultInjected // fault-injected
 	// The most recent bytes sent in one direction are lost. Sets Size, ToNode and the connection fields.
 	BytesLost // bytes-lost
@@ -217,12 +216,11 @@ type Event struct {
 
 	// HalfClose is true if the client shut down only its sending side, which counts as a close. Hash ignores it.
 	HalfClose bool
-	// Buffered is true if a ReplyRead event shows only that the frame reached the client's socket, and not that the
-	// client has read it. This is the case for clients that may take time to react (see Traits.Slack). Hash ignores
-	// this field.
+	// Buffered is set on a ReplyRead event if the frame has reached the client's socket but may still be unread. It
+	// applies to clients that can take time to react (see Traits.Slack). Hash ignores this field.
 	Buffered bool
 	// Assumed is set on a FrameSent event if the connection ended before the write returned. The client cannot tell
-	// whether the frame was sent, so it must assume that it was. Hash ignores this field.
+	// whether the write succeeded and must treat the frame as sent. Hash ignores this field.
 	Assumed bool
 
 	Frame  wire.Op // type of the frame; wire.OpNone if it is malformed

@@ -22,25 +22,24 @@ type Failure struct {
 	// AfterServerFault is true if the server had already broken an assumption when the failure was detected.
 	AfterServerFault bool `json:"-"`
 
-	// Event is the event that violates the invariant. If the violation is a missing reaction, Event is the event that
-	// the client should have reacted to. In that case, it may be from a step before the failure was detected.
+	// Event is the event that violates the invariant, or the event that the client failed to react to. In the latter
+	// case, the checker may not detect the failure until a later step.
 	Event Event `json:"-"`
 	// Omission is true if the client failed to react to Event. The first note describes the required reaction.
 	Omission bool `json:"-"`
 	// Related is the kind of the earlier event that makes Event a violation. For example, if Event resends an acquire,
-	// Related is FrameSent, for the first send. If the client omitted a required action, Related is the kind of the
-	// event that made the action necessary.
+	// the earlier event is the original FrameSent. If the client failed to act, the earlier event is the one that
+	// required the action.
 	Related Kind `json:"-"`
 	// RelatedStep is the related event's step, or 0 if only its kind is known.
 	RelatedStep int64 `json:"-"`
-	// Call is set if Notes mentions a pending call that is not part of Event or the related event. The call belongs to
-	// the same client. Call is 0 if there is no such call.
+	// Call is a pending call on the failing client, or 0. It is set when the notes mention a call that cannot be
+	// identified from Event or the related event.
 	Call OpID `json:"-"`
 	// Request is the write event for another request mentioned in the notes, or nil.
 	Request *Event `json:"-"`
-	// Differing is set if the failure is that a rerun diverged from the original run. It holds the first pair of events
-	// that differ: one from the original run, then one from the rerun. If either run had already ended at that point,
-	// its event is omitted.
+	// Differing is set if a rerun diverged from the original run. It holds the first pair of events that differ: one
+	// from the original run, then one from the rerun. If either run had already ended, there is only one event.
 	Differing []Event `json:"-"`
 
 	// Notes holds human-readable explanations, one line each.

@@ -19,8 +19,8 @@ func (w Wire) String() string {
 	return "0.3"
 }
 
-// Wait converts the wait that a caller requested to the wait that is sent to the server. Both are in milliseconds. It
-// rounds like [RoundUpToSeconds], except that 0 is left unchanged on wire 0.4, where it requests a try-lock.
+// Wait converts a caller's requested wait to the value sent to the server. Both are in milliseconds. Wait rounds like
+// [RoundUpToSeconds], except that on wire 0.4, zero means try-lock and is left unchanged.
 func (w Wire) Wait(millis uint32) uint32 {
 	if w == Wire04 && millis == 0 {
 		return 0
@@ -28,9 +28,9 @@ func (w Wire) Wait(millis uint32) uint32 {
 	return RoundUpToSeconds(millis)
 }
 
-// RoundUpToSeconds rounds a duration up to whole seconds, with a minimum of one second. Clients must round waits and
-// leases this way before sending them (rule seconds). The argument and result are in milliseconds: 1500 becomes 2000,
-// and 0 becomes 1000.
+// RoundUpToSeconds rounds a duration up to whole seconds, with a minimum of one second. The argument and result are in
+// milliseconds: 1500 becomes 2000, and 0 becomes 1000. Clients must round waits and leases this way before sending them
+// (see rule seconds in client/POLICY.md).
 func RoundUpToSeconds(millis uint32) uint32 { return max(1, (millis+999)/1000) * 1000 }
 
 // Traits describe a client to the simulator. They list the features that the client's API supports, so that the
@@ -91,9 +91,9 @@ func (t Traits) WithDefaults() Traits {
 	return t
 }
 
-// FrozenLimit returns how long the client may leave a call waiting on an unresponsive node (guarantee progress). The
-// limit is three timeouts: one until the next heartbeat is sent, one for the heartbeat's reply, and one for a retry. To
-// test whether the client abandons such a node, a call must be willing to wait longer than this limit.
+// FrozenLimit returns how long the client may leave a call waiting on an unresponsive node (see the "progress"
+// guarantee in client/PROTOCOL.md). The limit is three timeouts: one until the next heartbeat, one for its reply, and
+// one for a retry. Only calls that can wait longer than this limit test whether the client abandons the node.
 //
 // Call [Traits.WithDefaults] before using FrozenLimit.
 func (t Traits) FrozenLimit() Time { return 3 * t.LongestTimeout }

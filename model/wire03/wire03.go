@@ -1,7 +1,7 @@
 // Package wire03 encodes and parses wire 0.3 frames for the simulated server, the cluster and the checkers.
 //
-// It is an independent implementation of client/PROTOCOL.md that shares only types with the client's codec, package
-// wire. If both sides used the same codec, its bugs would go unnoticed. Fuzz tests compare the two implementations.
+// It implements client/PROTOCOL.md independently of the client's codec (package wire). The two packages share only
+// types, because bugs in a shared codec would go unnoticed. Fuzz tests compare the implementations.
 //
 // The code favors repetition over tables so that it is easy to review against the protocol.
 package wire03

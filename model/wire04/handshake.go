@@ -51,9 +51,8 @@ func mode(slot uint8) byte {
 	return 1
 }
 
-// Digest returns the response to a challenge from the node in the given slot. A slot of NoSlot indicates a single-node
-// service, which uses a fixed fingerprint instead of the cluster argument. The digest must not appear in logs
-// (rule redact).
+// Digest returns the response to a challenge from the node in the given slot. For a single-node service, pass NoSlot;
+// Digest then ignores cluster and uses a fixed fingerprint. The digest must not be logged (see rule redact).
 func Digest(secret string, cluster Fingerprint, slot uint8, nonce []byte) [DigestSize]byte {
 	if slot == NoSlot {
 		cluster = sha256.Sum256([]byte("ticketing/single/v3"))

@@ -7,7 +7,7 @@
 //
 // The fields of [wire.Message] are used differently than on wire 0.3:
 //
-//   - Requests and replies have an ID instead of an Owner. Replies have no Key, and no Token unless they are grants.
+//   - Requests and replies have an ID instead of an Owner. Replies have no Key. Only grant replies have a Token.
 //   - A Wait of 0 is a try-lock.
 //   - Challenges, redirects (M) and leader notices (L) identify a node by its Slot.
 //   - The Text of an error (E) is one of seven codes.

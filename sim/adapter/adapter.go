@@ -33,9 +33,8 @@ type Client interface {
 	Deadline() trace.Time
 }
 
-// An Attributor is a Client that can identify the call behind each acquire request it sends. If a client is not an
-// Attributor, the simulator gives each pending call a distinct combination of key and lease, and uses those values to
-// match requests to calls.
+// An Attributor is a Client that can identify the call behind each acquire request it sends. For other clients, the
+// simulator gives each pending call a unique (key, lease) pair so that it can match requests to calls.
 type Attributor interface {
 	// AcquireOf returns the call whose request the latest Step wrote with the given owner, or 0 if there is none.
 	AcquireOf(owner uint64) trace.OpID
@@ -63,7 +62,7 @@ type Adapter struct {
 	Worker []string
 	// Build is a hash of the client's code, or 0 if the client is compiled into the simulator.
 	Build uint64
-	// Cost is roughly how many times slower this client is to simulate than this module's core; 0 means 1. Slower
+	// Cost is the approximate cost of simulating this client, relative to this module's core; 0 means 1. Expensive
 	// clients get smaller batches and search budgets. Cost is declared rather than measured so that results are the
 	// same on every machine.
 	Cost int
@@ -71,8 +70,8 @@ type Adapter struct {
 	// result the same on every machine. The default is 3,000,000, or about 10 s of CPU time. The limit is scaled down
 	// for slow clients; see Cost.
 	//
-	// If a replay no longer reproduces its failure, the search for that failure in similar runs gets a tenth of this
-	// budget.
+	// If a replay no longer reproduces its failure, the simulator spends up to a tenth of this budget searching similar
+	// runs.
 	ShrinkSteps int
 	// StepCPU is how much CPU time a step in a worker process may use before it counts as a hang; 0 means 500 ms. A
 	// step normally takes microseconds. Limiting CPU time rather than wall-clock time avoids false alarms when the
@@ -122,7 +121,8 @@ type Setup struct {
 	// It takes a writable connection and the number of bytes to send, and returns the number accepted.
 	//
 	// The client may call Reserve repeatedly during a Step, but must stop once the network accepts fewer bytes than
-	// offered. That Step must return a single Write containing exactly the accepted bytes, even if there are none.
+	// offered. A Step that calls Reserve must return exactly the accepted bytes in a single Write, even if the Write is
+	// empty.
 	//
 	// After each call, the sending thread sleeps for the returned pause. This allows a reply to arrive before the send
 	// returns.
@@ -141,20 +141,20 @@ type Setup struct {
 // it during Start and Step.
 type Preempter interface {
 	// Distance randomly chooses how far away the next preemption is. The client calls it at the start of each step and
-	// after each preemption. Any distance remaining at the end of a step is discarded, so that the shrinker can remove
-	// one preemption without shifting the preemptions in later steps.
+	// after each preemption. Distances do not carry over between steps. This lets the shrinker remove a preemption
+	// without shifting the ones in later steps.
 	Distance() Distance
-	// Passes is called when the client reaches the point selected by Distance. If it returns true, the goroutine passes
-	// the point without being preempted, and the client calls Passes again at the next eligible point.
+	// Passes reports whether the goroutine may pass a point without being preempted. The client calls Passes at the
+	// point selected by Distance, and again at each eligible point until the result is false.
 	Passes(PreemptionPoint) bool
-	// Preempted records that a goroutine was preempted. It takes a printable description of the call the goroutine was
-	// about to make, and how long the goroutine will sleep on the client's clock. A pause of 0 means that the goroutine
-	// only yields. [trace.Traits.Slack] must be large enough to cover the pause.
+	// Preempted records that a goroutine was preempted. The where argument is a printable description of the call it
+	// was about to make. The goroutine sleeps for pause on the client's clock, or just yields if pause is 0.
+	// [trace.Traits.Slack] must be large enough to cover the pause.
 	Preempted(where string, pause trace.Time)
 }
 
-// A PreemptionPoint is a location in a client's code where a goroutine can be preempted. It omits the line number so
-// that unrelated edits do not change it. Both function names are printable and contain no spaces.
+// A PreemptionPoint is a location in a client's code where a goroutine can be preempted. It has no line number, so it
+// is stable across unrelated edits. Function and Caller are printable and contain no spaces.
 type PreemptionPoint struct {
 	Function string // the function about to run
 	Caller   string

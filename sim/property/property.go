@@ -1,6 +1,5 @@
 // Package property lists the properties a run can violate: the protocol rules, the linearizability conditions and the
-// simulator's own checks. A result's Property field holds the ID of one of these properties, or of a limit the run
-// reached.
+// simulator's own checks. A result's Property field identifies the violated property or the limit that the run reached.
 package property
 
 import (

@@ -53,9 +53,9 @@ func forbidReuse() {
 // declare makes the cached test result depend on path, which must be absolute. If path is a directory, the result
 // depends on all the files in it.
 func declare(path string) {
-	// The test cache ignores files outside the test's module, but it recognizes them only by their path prefix. To have
-	// such a file tracked anyway, open it through a path of the form workDir/../../file. Resolve symbolic links first,
-	// because ".." refers to the parent of the real directory.
+	// The test cache tracks a file only if its path starts with the module's directory. To include files outside the
+	// module, use a path of the form workDir/../../file. Resolve symbolic links first, because ".." refers to the
+	// parent of the real directory.
 	workDir, _ := os.Getwd()
 	trueDir, _ := filepath.EvalSymlinks(workDir)
 	if relative, err := filepath.Rel(trueDir, path); err == nil {

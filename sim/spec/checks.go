@@ -70,9 +70,9 @@ func (c Checks) Named(yield func(name string, checks Checks) bool) {
 	}
 }
 
-// Outside returns the names of the checks in c that are not in the given set. Checks are grouped as in the text form,
-// and a group such as "contract" is returned only if none of its members is in the set. Here a zero set means no checks
-// rather than all checks.
+// Outside returns the names of the checks in c that are missing from set. It groups checks as in the text form, and
+// lists a group such as "contract" only if the whole group is missing. Here a zero set means no checks rather than all
+// checks.
 func (c Checks) Outside(set Checks) (names []string) {
 	for name, checks := range c.Named {
 		if checks&set == 0 {

@@ -68,8 +68,9 @@ func (k Known) Accepts(id string) bool {
 	})
 }
 
-// Percentage returns the percentage of seeds expected to hit the violation with the given ID, and whether any entry
-// specifies one. If several entries do, the most specific one wins, with ties going to the highest percentage.
+// Percentage returns the percentage of seeds expected to hit the violation with the given ID. If no matching entry
+// gives a percentage, stated is false. Otherwise the most specific entry wins, with ties going to the highest
+// percentage.
 func (k Known) Percentage(id string) (percentage Percentage, stated bool) {
 	longest := 0
 	for _, entry := range k.Entries() {

@@ -41,8 +41,8 @@ type Summary struct {
 	Rejected     uint64 `json:"faulty_server_rejected"`
 
 	Scorecard Scorecard `json:"scorecard"`
-	// Exercised counts the runs that put each check to the test, meaning that the client had an opportunity to fail. It
-	// covers only the checks that are not on the Scorecard: linearizability and the policy invariants.
+	// Exercised counts, for each check, the runs in which the client could have failed that check. It covers only
+	// linearizability and the policy invariants; the other checks are on the Scorecard.
 	Exercised Counts `json:"exercised"`
 }
 
@@ -87,8 +87,8 @@ type Run struct {
 	Effects    Effects
 	Probes     *probe.Counts
 
-	// Checked is the checker's result for History, or nil if it was not checked. If the server broke an assumption,
-	// Checked covers only the history up to that point, and Damaged covers the whole history.
+	// Checked is the checker's result for History, or nil if the checker did not run. If the server broke an
+	// assumption, Checked covers only the history up to that point, and Damaged covers the whole history.
 	Checked, Damaged *checker.Result
 
 	FaultyServer bool // the run counts toward Summary.FaultyServer
@@ -142,9 +142,9 @@ func Of(r *Run) Summary {
 func (r *Run) historyName() string {
 	checked := r.Checked
 	if r.Damaged != nil && checked.Verdict == checker.Pass {
-		// The history was linearizable until the server misbehaved. Violations after that point are expected, and the
-		// history may even be invalid if the server granted a token twice. Report the verdict for the full history only
-		// if the checker gave up or hit an internal error.
+		// The history was linearizable until the server misbehaved. After that, we expect violations, or even an
+		// invalid history if the server granted a token twice. Ignore the verdict for the full history unless the
+		// checker gave up or hit an internal error.
 		checked = r.Damaged
 		if checked.Verdict != checker.Unknown && checked.Verdict != checker.InternalError {
 			return FaultyServer

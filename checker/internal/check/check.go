@@ -61,9 +61,8 @@ func (v *View) IsRoutine() bool {
 // CallText names a call in a report, as in "acquire by caller 2 of client 0".
 func (v *View) CallText(call *facts.Call) string { return trace.OperationText(v.Index, call.Op) }
 
-// HintText returns the report text for a dial that ignored a leader hint. The hint arrived in the given frame and
-// pointed to v.Addrs[addr]. The text quotes both the hinted and the dialed address, because they may differ only
-// slightly, for example in the port.
+// HintText describes a dial that ignored the leader hint in frame. The hinted address is v.Addrs[addr]. The text quotes
+// both addresses in full, because the difference may be as small as the port number.
 func (v *View) HintText(frame facts.EventRef, addr int) string {
 	return fmt.Sprintf("%v named node %d as the leader, with the address %s; the dial is to %s",
 		frame, addr%v.Nodes, trace.Quote([]byte(v.Addrs[addr])), trace.Quote(v.Event.Word))
@@ -90,8 +89,8 @@ func (v *View) FailAll(i rule.Invariant, others rule.Set, earlier facts.EventRef
 	v.Report(i, f, earlier.Step)
 }
 
-// FailFor is like Fail, but also records which call was affected. Use it when the message mentions a call that cannot
-// be identified from the current event or the earlier one.
+// FailFor is like Fail, but also records which call was affected. Use it when the message mentions a call that the
+// reported events do not identify.
 func (v *View) FailFor(call *facts.Call, i rule.Invariant, earlier facts.EventRef, format string, args ...any) {
 	f := NewFailure(v.Event, i.String(), earlier.Kind, fmt.Sprintf(format, args...))
 	f.Call = call.Op
@@ -113,8 +112,8 @@ func (v *View) OmitAll(i rule.Invariant, others rule.Set, cause *trace.Event, re
 	v.Report(i, f, related.Step)
 }
 
-// Report records f as a violation of invariant i, unless it duplicates an earlier failure. Reporting does not affect
-// other checks, so a violation that the user chose to ignore cannot mask another.
+// Report records f as a violation of invariant i, unless f is a duplicate. All checks keep running afterward, so an
+// ignored violation cannot hide a later one.
 func (v *View) Report(i rule.Invariant, f *trace.Failure, relatedStep int64) {
 	found := v.Found
 	f.Rules |= i.Set()
@@ -137,8 +136,8 @@ func (v *View) Report(i rule.Invariant, f *trace.Failure, relatedStep int64) {
 	found.Score.Broken |= f.Rules
 }
 
-// addCircumstances adds background notes to a failure, such as the client's recent dials. These notes help the reader
-// find the cause, because a check sees only the symptom of a bug, which may appear long after the actual mistake.
+// addCircumstances adds context to a failure, such as the client's recent dials. The context helps with debugging,
+// because a check may fail long after the client's actual mistake.
 func (v *View) addCircumstances(i rule.Invariant, f *trace.Failure) {
 	if f.Omission && v.Event.Kind == trace.RunEnded {
 		f.Notes = append(f.Notes, "the run ends here, so all time limits count as expired: the client has no timer "+
@@ -170,8 +169,8 @@ func (v *View) isAboutDials(i rule.Invariant, f *trace.Failure) bool {
 	return false
 }
 
-// NewFailure returns a failure stating that event e violates the given property by contradicting an earlier event. The
-// related argument is the earlier event's kind, and the note explains the contradiction.
+// NewFailure returns a failure for an event e that violates the given property. The note explains how e conflicts with
+// an earlier event, and related is the kind of that event.
 func NewFailure(e *trace.Event, property string, related trace.Kind, note string) *trace.Failure {
 	return &trace.Failure{
 		Property: property, At: e.At, Step: e.Step, Event: e.Clone(), Related: related, Notes: []string{note},

@@ -121,12 +121,11 @@ func checkStalls(v *check.View) {
 	}
 }
 
-// oldestWork finds the oldest unfinished handshake, write or client-initiated release on conn. If one of these
-// operations stalls, the client must close the connection. Callers' requests are not considered, because the client may
-// handle a stall by failing just that call.
+// oldestWork finds the oldest unfinished handshake, write or client-initiated release on conn. It returns the event
+// that started the operation (nil if there is none) and the time the client began waiting.
 //
-// It returns the event that started the operation and the time at which the wait began. The event is nil if there is no
-// such operation.
+// If one of these operations stalls, the client must close the connection. If a caller's request stalls, the client may
+// simply fail the call, so we ignore those requests here.
 func oldestWork(v *check.View, conn *facts.Conn) (start *facts.EventRef, since facts.Moment) {
 	// A real process considers a write complete once the socket buffers the bytes, even if the trace still shows it as
 	// pending.

@@ -20,7 +20,7 @@
 //	dials.go      dials follow leader hints and back off after errors
 //	progress.go   the client keeps dialing and moves on from broken nodes
 //
-// No-harm checks apply only if nothing has gone wrong during a call (it is undisturbed) or its reply has arrived:
+// No-harm checks apply to a call only if its reply has arrived or nothing has gone wrong (the call is "undisturbed"):
 //
 //	disturbance.go  defines when a call is undisturbed
 //	harm.go         the client does not fail or delay a call, or close its connection, without reason

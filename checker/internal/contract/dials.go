@@ -36,9 +36,8 @@ func mayDialForOther(v *check.View) bool {
 
 // hint verifies that when a node redirects the client, the next dial goes to the named leader (rules moved and notice).
 //
-// A client that is still searching for the leader may ignore a hint, because the nodes could be redirecting it in a
-// loop. The check therefore applies only if the client was operating normally, or if the node that sent the hint had
-// already served one of its requests.
+// A client that is still searching for the leader may ignore hints to avoid a redirect loop. We therefore enforce a
+// hint only if the client was operating normally or the redirecting node had already served a request.
 type hint struct {
 	given bool
 	node  int16
@@ -163,9 +162,10 @@ func (k *pause) encode(e *facts.Encoder) {
 	}
 }
 
-// pace detects a client that redials in a tight loop (rule paced). A dial counts as "unpaced" if it starts as soon as a
-// connection goes down and closely follows the previous dial (see unpacedWithin). A client may make at most maxUnpaced
-// such dials in a row, plus two for each configured address.
+// pace detects a client that redials in a tight loop (see rule paced in PROTOCOL.md).
+//
+// A dial is "unpaced" if it comes immediately after a disconnect and shortly after the previous dial (see
+// unpacedWithin). The limit on consecutive unpaced dials is maxUnpaced plus two per configured address.
 type pace struct {
 	unpaced  int        // consecutive unpaced dials since a call last started or returned
 	dialedAt trace.Time // on the simulator's clock, which is unaffected by clock faults

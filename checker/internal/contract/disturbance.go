@@ -17,10 +17,10 @@ import (
 //   - An operation waits, or the client is held up, long enough for a timeout to fire.
 //   - A background release is in flight. The trace does not show when it may time out.
 //
-// The contract does not specify how much work the client abandons. One client may close only the affected connection,
-// another its whole pool, and a third may reject all calls for a while. A disturbance therefore affects every call
-// until the client is stable again, meaning that a call started after the last disturbance has received its reply. A
-// call is undisturbed if it started while the client was stable and no disturbance has occurred since.
+// The contract does not specify how much work the client abandons. It may close one connection, close its whole pool,
+// or reject all calls for a while. We therefore assume that a disturbance affects every call until the client is stable
+// again. The client becomes stable when a new call receives a reply with no further disturbance. A call is undisturbed
+// if the client has been stable ever since the call started.
 //
 // Some clients fail a call rather than wait for a connection. A call whose request is not yet written is therefore
 // checked only if the client was already fully connected; see isReady.
@@ -53,9 +53,9 @@ func (d *disturbance) hasFoundReady(v *check.View, call *facts.Call) bool {
 	return d.isUndisturbed(v, call) && d.ready && v.Precedes(d.readyFrom, call.Start)
 }
 
-// hasUnracedReply reports whether the call received a reply that the client has no reason to ignore. The client may
-// ignore a reply if a cancellation, timeout, Close or connection failure occurs at about the same time or later.
-// Problems that occurred well before the reply do not count.
+// hasUnracedReply reports whether the call received a reply that the client must not ignore. The client may ignore a
+// reply that races with a cancellation, timeout, Close or connection failure. We assume a race unless the problem
+// occurred well before the reply.
 func (d *disturbance) hasUnracedReply(v *check.View, call *facts.Call) bool {
 	if call.Stage != facts.Answered || call.Tainted || call.Cancelled || v.Shutdown.Called {
 		return false
@@ -157,8 +157,8 @@ func isDisturbance(v *check.View) bool {
 	return false
 }
 
-// isAftermath reports whether the current event is the client's reaction to an earlier problem, either failing a call
-// or closing an unusable connection.
+// isAftermath reports whether the current event is just a consequence of an earlier problem: the client is failing a
+// call or closing an unusable connection.
 func isAftermath(v *check.View) bool {
 	if v.Event.Kind == trace.OutcomeReached {
 		return v.Call != nil && (!hasResult(v) || v.Event.Outcome == trace.Declined)
@@ -166,9 +166,8 @@ func isAftermath(v *check.View) bool {
 	return v.Event.Kind == trace.ConnClosed && v.Conn != nil && !v.Conn.IsUsable()
 }
 
-// minGiveUpDelay returns how long an operation must be pending before the client may time it out. The client may start
-// its timer shortly before the operation appears in the trace, so the result is its shortest timeout minus its reaction
-// time (slack).
+// minGiveUpDelay returns how long an operation must be pending before it may time out. We subtract the client's
+// reaction time (slack) because the timer may start shortly before the operation appears in the trace.
 func minGiveUpDelay(v *check.View) trace.Time { return v.Traits.ShortestTimeout - v.Traits.Slack }
 
 // earliestTimeout returns the earliest moment at which the given call may time out. It measures from the start of the

@@ -14,8 +14,8 @@ import (
 // checked only if nothing has gone wrong that could affect it (see disturbance.go), or if its reply has already
 // arrived.
 
-// checkFailure reports a call that fails without justification (rule justified-failure). If the call's reply had
-// already arrived, the violation is reported under the rule for handling that reply.
+// checkFailure reports a call that fails for no good reason (rule justified-failure). If the client ignored a reply,
+// the report cites the rule for that reply instead.
 func checkFailure(v *check.View, d *disturbance) {
 	call := v.Call
 	if !d.isUndisturbed(v, call) && !d.hasUnracedReply(v, call) || v.IsShared(call) {
@@ -65,8 +65,8 @@ func mayBeFull(v *check.View) bool {
 	return load > v.Traits.Capacity || facts.First(v.Conns, justAnswered) != nil
 }
 
-// subjectText returns report text that names the lock a rejected call was for. This helps with debugging, because an
-// earlier call for the same lock may have left stale state in the client and caused the rejection.
+// subjectText describes which lock a rejected call requested. Knowing the lock helps with debugging, because an earlier
+// call on the same lock may have left stale state in the client.
 func subjectText(v *check.View, call *facts.Call) string {
 	if call.Repeated {
 		return "the call repeats an earlier release of the same grant of " + keyText(v, int16(call.Key))
@@ -85,9 +85,9 @@ func nothingWrong(v *check.View) string {
 		trace.Span(v.Traits.ShortestTimeout)
 }
 
-// checkNeedlessClose reports a client that needlessly closes a connection that a call is using (rule justified-close).
-// The client may have been reacting to a harmless input, such as a normal reply, a leader notice or a partial frame. In
-// that case, the violation is reported under the rule for handling that input.
+// checkNeedlessClose reports a client that closes an active connection for no good reason (rule justified-close). If
+// the client overreacted to a harmless input, such as a leader notice or a partial frame, the report cites the rule for
+// that input instead.
 func checkNeedlessClose(v *check.View, d *disturbance) {
 	call := undisturbedCallOn(v, d)
 	switch {
@@ -99,9 +99,8 @@ func checkNeedlessClose(v *check.View, d *disturbance) {
 	}
 }
 
-// countKept updates the coverage counts when the client receives a normal reply or a leader notice. Each such frame
-// tests that the client does not overreact by closing the connection. The frame is counted only if checkNeedlessClose
-// could catch that mistake, which requires that a call is waiting on the connection and nothing else has gone wrong.
+// countKept records coverage for checkNeedlessClose. It counts the normal replies and leader notices that arrive while
+// the client is required to keep the connection open.
 func countKept(v *check.View, d *disturbance) {
 	switch frame := v.Event.Frame; {
 	case d.fresh || undisturbedCallOn(v, d) == nil:
@@ -122,12 +121,11 @@ func undisturbedCallOn(v *check.View, d *disturbance) *facts.Call {
 	})
 }
 
-// delay verifies that a connected client writes each call's request promptly (rule prompt).
+// delay verifies that a connected client writes each request promptly (see rule prompt in PROTOCOL.md).
 //
-// The trace does not reveal the size of a client's connection pool. After a failure, a client may therefore look fully
-// connected while a call is actually waiting for one more connection to be redialed. That backoff can last as long as
-// the client's longest timeout. During this period, a delay is reported only if the client eventually writes the
-// request without dialing, which proves that it was not waiting for a connection.
+// We do not know the size of the client's connection pool. After a failure, the client may look fully connected while
+// one connection is still waiting to redial. Until the client's longest timeout has passed, we report a late request
+// only if the client sends it without dialing first. Such a request cannot have been waiting for a connection.
 type delay struct {
 	late trace.OpID // a call that should have been written by now, or 0
 }

@@ -10,12 +10,12 @@ import (
 	"ticketing/model/trace"
 )
 
-// orphans verifies that the client releases every orphan, that is, every grant that reaches no caller (rule orphan).
-// The release must be written before any acquire that was called after the orphan arrived (rule lane).
+// orphans verifies that the client releases orphans, which are grants that never reach a caller (rule orphan). The
+// client must send the release ahead of any acquire called after the orphan arrived (rule lane).
 //
-// A client may take its time to reconnect, so a missing release is reported only if all of these conditions hold:
+// A client may be slow to reconnect, so we report a missing release only if all of the following hold:
 //
-//   - The client had a chance to send the release, because it wrote a later acquire before the release could time out.
+//   - The client sent a later acquire when it could still have sent the release.
 //   - The client definitely read the grant and can tell that no caller holds it.
 //   - The client's queue of orphan releases (its release lane) was not full.
 //
@@ -40,9 +40,8 @@ type orphan struct {
 	// raced is true if something else went wrong just as the grant arrived. The client may then close the connection
 	// without ever reading the grant.
 	raced bool `state:"scratch"`
-	// mustDial is true if the client must reconnect, if necessary, to send the release. It is false if the client was
-	// recovering from a failure when the grant arrived or has had a failure since, because the client may then be in a
-	// long backoff.
+	// mustDial is true if a disconnected client must redial to send the release. It is false if a failure may have put
+	// the client into a long backoff.
 	mustDial bool
 
 	// These fields record where and when the client wrote a later acquire ahead of this orphan's release.
@@ -77,9 +76,8 @@ func (k *orphans) observe(v *check.View, d *disturbance) {
 			}
 		}
 	case trace.StepEnded:
-		// The client is connected and has had time to write all its queued releases. None of them is still in flight,
-		// or d.ready would be false. They have therefore all left the release lane, so lower the estimate of its
-		// length.
+		// Lower our estimate of the release lane's length. The client has had time to write every queued release, and
+		// d.ready implies that none is still in flight.
 		if k.load > 0 && d.ready && v.HasReacted(d.readyFrom) && !v.IsWriting() {
 			k.load = len(k.outstanding)
 			k.overflows = min(k.overflows, len(k.outstanding))
@@ -186,9 +184,9 @@ func (k *orphans) check(v *check.View) {
 	}
 }
 
-// updateMissed determines whether the client missed its chance to release o. Writing a later acquire first is not
-// proof, because the release may be queued on a different connection. The release counts as missed only once every
-// connection has been ready for long enough that the client could have written it.
+// updateMissed determines whether the client missed its chance to release o. A later acquire can legitimately overtake
+// a release that is queued on another connection. We therefore wait until the client has had time to write on every
+// connection.
 func (o *orphan) updateMissed(v *check.View) {
 	switch {
 	case o.overtakenOn == 0 || o.missed:
@@ -199,8 +197,8 @@ func (o *orphan) updateMissed(v *check.View) {
 	}
 }
 
-// omission returns the rule that the client violated by not yet releasing o, and a note that explains the violation.
-// The note is empty if there is no violation.
+// omission checks whether the release of o is overdue. If so, it returns the violated rule and an explanatory note.
+// Otherwise the note is empty.
 func (o *orphan) omission(v *check.View) (_ rule.Invariant, note string) {
 	switch {
 	case o.missed && v.HasPassed(o.arrivedAt, v.Traits.ShortestTimeout):

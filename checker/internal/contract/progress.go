@@ -45,8 +45,8 @@ func checkLeavesFrozenNode(v *check.View) {
 // search verifies that the client finds the leader within a limited number of connection attempts. Concurrent attempts
 // count as one, so that a client with a connection pool does not reach the limit sooner than other clients.
 //
-// After failing to reach the leader, a client may avoid that node for a while and try the others any number of times. A
-// violation is therefore reported only if the search also lasts longer than any such backoff could.
+// After failing to reach the leader, a client may back off from that node and keep trying the others. We therefore
+// report a violation only after the longest possible backoff has expired.
 type search struct {
 	attempts int
 	since    facts.Moment // when the first attempt ended
@@ -115,8 +115,8 @@ func (k *search) isAttempt(v *check.View, conn *facts.Conn) bool {
 // inactivity detects a client that has stopped trying: it fails an acquire without dialing or writing anything, even
 // though all its backoffs have expired.
 //
-// A client may stay inactive for up to twice its longest timeout. This allows for a backoff during which calls fail,
-// followed by a circuit breaker that opens because of those failures. Further failed calls do not extend the limit.
+// A client may stay inactive for up to twice its longest timeout, because calls that fail during a backoff can trip a
+// circuit breaker and cause a second wait. Further failures do not extend the limit.
 type inactivity struct {
 	since facts.Moment   // when the client was last active or had a reason to back off
 	call  facts.EventRef // the first acquire called after twice the longest timeout without activity, if any

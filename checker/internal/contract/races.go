@@ -51,9 +51,9 @@ func (k *racedGrant) observe(v *check.View, lane *orphans) {
 
 // mayNotFit reports whether the client may drop the grant because its queue of background releases is full.
 //
-// The overflow count is only an upper bound, so more evidence is needed. A connected client writes queued releases
-// promptly, which means that a full queue shows up in the trace as recent background releases. The exception is a
-// protocol with error replies, where the client may hold releases back while it waits to retry.
+// lane.overflows may be an overestimate, so we also look for recent background releases. A connected client with a full
+// queue would have sent some. We skip this test if the protocol has error replies, because the client could be waiting
+// to retry.
 func (k *racedGrant) mayNotFit(v *check.View, lane *orphans) bool {
 	inUse := !v.HasReacted(k.freedAt) || facts.First(v.Requests, isBackgroundRelease) != nil
 	return lane.overflows > 0 && (inUse || v.HasErrorReplies())
@@ -80,10 +80,11 @@ func (k *racedGrant) check(v *check.View) {
 		return
 	}
 
-	// Stop requiring the release if the client may have been unable to send it. That is the case if any connection is
-	// not ready, since the client may have chosen that one. It is also the case if the client was paused or blocked for
-	// so long that the release timed out. Time during which the client was free to write does not count, or a client
-	// could pass this check just by waiting.
+	// Don't require a release that the client may have been unable to send. There are two cases:
+	//
+	//   - A connection is not ready, and the release could be queued on it.
+	//   - The client was paused or blocked long enough for the release to time out. Idle time does not count; otherwise
+	//     a client could pass just by waiting.
 	if !k.missed {
 		unblocked := v.Now().Unblocked - k.at.Unblocked
 		k.pending = isReady(v) && !v.MayHavePassed(k.at, minGiveUpDelay(v)+unblocked)

@@ -13,13 +13,13 @@ import (
 // This file checks that the client releases only grants it actually received (rule orphan), and never a grant that one
 // of its callers holds (rule holder).
 //
-// The client may always release a grant that once arrived with no caller waiting for it. For example, a faulty node may
-// send a forged copy of a grant ahead of the real one. The client must release the copy, and cannot know that a caller
-// is about to receive the same token.
+// There is one exception: if a grant arrives when no caller is waiting for it, the client may always release it. For
+// example, a faulty node may send a forged copy of a grant ahead of the real one. The client must release the copy and
+// cannot know that a caller is about to receive the same token.
 
-// checkRelease verifies that the client is allowed to write the current release frame. It ignores releases of keys that
-// the workload does not use, unless the token matches a pending Release call. Such a match suggests that the client
-// corrupted that call's key.
+// checkRelease verifies that the client is allowed to write the current release frame. A release of an unknown key is
+// normally ignored. If its token matches a pending Release call, however, the client probably corrupted the key, and we
+// report a violation.
 func checkRelease(v *check.View) {
 	if v.Event.Frame != wire.OpRelease {
 		return
@@ -40,9 +40,8 @@ func hasTokenOf(call *facts.Call, release facts.MatchKey) bool {
 	return call.Release && call.NeedsRequest() && call.ID == release.ID
 }
 
-// checkGrantNotReleased verifies that the client does not give a caller a grant that the client already released on its
-// own. If the release came from an earlier caller instead, a faulty node must have issued the same token twice, so the
-// client is not to blame.
+// checkGrantNotReleased verifies that the client does not return a grant it has already released on its own. We ignore
+// grants that a caller released: they reappear only if a faulty node issues the same token twice.
 func checkGrantNotReleased(v *check.View) {
 	if v.Event.Outcome != trace.Granted {
 		return

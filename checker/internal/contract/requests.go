@@ -12,15 +12,18 @@ import (
 	"ticketing/model/wire03"
 )
 
-// This file checks the frames the client writes. Every frame must be valid (rule fatal). An acquire must carry the key,
-// wait and lease that its caller requested (rule terms). It must not be written at all if the call was made with a
-// cancelled context or after Close (rules cancel and closes).
+// This file checks that outgoing frames follow the rules in PROTOCOL.md:
+//
+//   - Every frame must be valid (rule fatal).
+//   - An acquire must carry the caller's key, wait and lease (rule terms).
+//   - The client must not send an acquire that was called with a cancelled context or after Close (rules cancel and
+//     closes).
 
 // checkWellFormed reports malformed frames and incorrect digests.
 func checkWellFormed(v *check.View) {
 	e := v.Event
-	// Skip connections that already received a fatal frame. For example, a client that overlooks a malformed challenge
-	// goes on to send an incorrect digest, but checkFatalFrames already reports the underlying mistake.
+	// Skip connections that received a fatal frame, because checkFatalFrames reports the root cause. For example, an
+	// incorrect digest may only mean that the client accepted a malformed challenge.
 	if e.Frame != wire.OpNone || v.Conn == nil || v.Conn.SawFatal() || v.Conn.Tainted {
 		return
 	}
@@ -121,9 +124,8 @@ func acceptsWait(v *check.View, call *facts.Call, wait trace.Time) bool {
 	return min(left, untilDeadline)-trace.Second <= wait && wait <= facts.CeilSeconds(call.Wait)+trace.Second
 }
 
-// checkGrantTerms verifies that a grant returned to a caller has the requested lease. Some clients also tell the caller
-// how long the grant remains valid. That estimate must be conservative, counting the lease from the moment the request
-// was written.
+// checkGrantTerms verifies that a grant returned to a caller has the requested lease. If the client also reports how
+// long the grant remains valid, it must assume that the lease began when the request was written.
 func checkGrantTerms(v *check.View) {
 	e, call := v.Event, v.Call
 	if e.Outcome != trace.Granted {
@@ -147,9 +149,8 @@ func checkGrantTerms(v *check.View) {
 	}
 }
 
-// failUnknownAcquire reports an acquire frame that belongs to no call. The simulator usually matches frames to calls by
-// key and lease, so the client probably wrote the wrong key or lease. To show which, the report compares the frame with
-// the most similar call.
+// failUnknownAcquire reports an acquire frame that matches no call, and shows how it differs from the closest call. The
+// likely cause is a wrong key or lease, because the simulator usually matches on those fields.
 func failUnknownAcquire(v *check.View) {
 	call := likelyCall(v)
 	switch {

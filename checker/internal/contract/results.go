@@ -10,8 +10,8 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks each call's result against its reply (rules match, no-fifo, register-first, values and busy) and
-// against the server's committed state (rule committed).
+// This file checks that each call's result agrees with the server's reply and committed state. See rules match,
+// no-fifo, register-first, values, busy and committed in PROTOCOL.md.
 
 // hasResult reports whether the returning call's outcome claims to come from a server reply.
 func hasResult(v *check.View) bool {
@@ -38,8 +38,7 @@ func checkResult(v *check.View, d *disturbance) {
 	}
 }
 
-// guaranteesOfResult is called when a call's result does not match its reply. It returns any additional guarantees that
-// the wrong result violates.
+// guaranteesOfResult returns the guarantees that the current call violated by returning the wrong result.
 func guaranteesOfResult(v *check.View, d *disturbance) (rules rule.Set) {
 	call := v.Call
 	if d.isUndisturbed(v, call) || d.hasUnracedReply(v, call) {
@@ -60,18 +59,18 @@ func mayReuseResult(v *check.View) bool {
 	return v.Event.Outcome == trace.Released && g.Released || v.Event.Outcome == trace.NotFound && g.NotFound
 }
 
-// countReply updates the coverage counts when a call correctly returns the result from its reply. A rule is counted
-// only if a violation could have been detected.
+// countReply records rule coverage for a call that handled its reply correctly. We count a rule only if we could have
+// detected a violation.
 //
-// Breaking most of these rules just makes the call fail, which goes unnoticed if the client also had a valid reason to
-// give up. In that case, only the "match" and "no-fifo" rules are counted.
+// If the client had a valid reason to give up on the call, we count only "match" and "no-fifo". Breaking any other rule
+// would have looked like a legitimate failure.
 func countReply(v *check.View, d *disturbance) {
 	rules := v.Call.ReplyRules
 	if !d.isUndisturbed(v, v.Call) && !d.hasUnracedReply(v, v.Call) {
 		rules &= rule.Match.Set() | rule.NoFIFO.Set()
 	}
-	// The "register-first" rule requires a client to be ready for a reply before it sends the request. A real process
-	// tests this rule only if it reads the reply before the send returns, which a single-threaded process never does.
+	// For a real process, count the "register-first" rule only if the client read the reply while it was still sending
+	// the request. This never happens in a single-threaded process.
 	if v.Traits.Sockets && !v.Call.ReadEarly {
 		rules &^= rule.RegisterFirst.Set()
 	}
@@ -80,8 +79,8 @@ func countReply(v *check.View, d *disturbance) {
 	}
 }
 
-// failMismatch reports that a call returned a result that the server never sent for it. The failure is reported under
-// the rule that best explains where the result came from. Any rules passed in are also marked as violated.
+// failMismatch reports a call whose result did not come from its reply. It blames the rule that best explains the
+// mistake, along with any rules passed in.
 func failMismatch(v *check.View, others rule.Set) {
 	call, in := v.Call, &v.Input
 	conn := v.FindConn(call.Conn)
@@ -122,9 +121,8 @@ func failMismatch(v *check.View, others rule.Set) {
 	}
 }
 
-// mayMistakeFrame reports whether the client probably mistook the frame it just read for the current call's reply. If
-// the frame is a redirect or an error and the call's wait may have expired, a timeout is the likelier explanation, so
-// the result is false.
+// mayMistakeFrame reports whether the client may have mistaken the frame it just read for the current call's reply. We
+// ignore redirects and errors if the call could simply have timed out.
 func mayMistakeFrame(v *check.View) bool {
 	waitIsOver := !v.Call.Release && v.MayHavePassed(v.Call.Start, v.Call.Wait)
 	return v.Input.Kind == trace.ReplyRead && (facts.IsResult(v.Input.Frame) || !waitIsOver)

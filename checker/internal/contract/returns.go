@@ -10,9 +10,9 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks that calls return on time (rule returns). A call must return as soon as its outcome is decided by a
-// reply, a cancellation or a lost connection. It must also return by its deadline and within an overall time limit.
-// Other files check whether the outcome is correct.
+// This file checks that calls return on time (see rule returns in PROTOCOL.md). A call must return as soon as a reply,
+// cancellation or lost connection decides its outcome. It must also meet its deadline and an overall time limit. Other
+// files check whether the outcome is correct.
 
 // checkReturnsOnce verifies that the returning call was started and has not already returned.
 func checkReturnsOnce(v *check.View) {
@@ -86,12 +86,12 @@ func checkCallReacts(v *check.View, call *facts.Call) {
 	}
 }
 
-// failUnusedReply reports a call that did not return after its reply arrived. The trace does not show why, so the
-// message lists everything unusual about the reply, such as arriving out of order.
+// failUnusedReply reports a call that did not return after its reply arrived. We cannot tell why, so the message lists
+// anything unusual about the reply.
 //
-// If the reply followed another frame in the same read, the client may simply have stopped parsing too early. The
-// failure is then reported under the general "match" rule. Blaming a specific rule such as "no-fifo" would force the
-// shrinker to keep the replies out of order, even if their order has nothing to do with the bug.
+// If the reply was not the first frame in a read, we blame the general "match" rule, since the client may just have
+// stopped parsing early. Blaming a specific rule such as "no-fifo" would force the shrinker to preserve details that
+// may be irrelevant, like the order of the replies.
 func failUnusedReply(v *check.View, call *facts.Call) {
 	broken := facts.MostSpecific(call.ReplyRules)
 	var special []string
@@ -116,9 +116,9 @@ func failUnusedReply(v *check.View, call *facts.Call) {
 	v.OmitAll(broken, call.ReplyRules, v.EventOf(&call.Reply), call.Called, note+slackText(v))
 }
 
-// checkCallsEnd reports calls that miss their deadline or exceed an overall time limit. The limit lets a call spend its
-// requested wait time twice: once while finding a connection and once queued at the server. It also allows one timeout
-// for each of four stages: the leader search, the dial, the write and the reply.
+// checkCallsEnd reports calls that miss their deadline or exceed an overall time limit. The limit is generous. A call
+// may spend its full wait time finding a connection, and the same amount in the server's queue. We then add one timeout
+// each for the leader search, the dial, the write and the reply.
 func checkCallsEnd(v *check.View) {
 	for i := range v.Calls {
 		call := &v.Calls[i]

@@ -32,9 +32,9 @@ func checkClaimAboutSending(v *check.View) {
 	}
 }
 
-// claimsNotSent reports whether the failed call's outcome implies that its request was never sent. NotSent says so
-// directly. Refused and Expired promise that the lock was not granted. Without a "timed-out" or "busy" reply, the
-// client can make that promise only if it never sent the request.
+// claimsNotSent reports whether the failed call's outcome implies that its request was never sent. NotSent always does.
+// Refused and Expired mean that the lock was not granted, so they also count unless the server replied "timed-out" or
+// "busy".
 func claimsNotSent(v *check.View) bool {
 	denied := v.Call.Reply.Frame == wire.OpTimedOut || v.Call.Reply.Frame == wire.OpBusy
 	return v.Event.Outcome == trace.NotSent || !v.Event.Outcome.InDoubt() && !denied
@@ -105,8 +105,8 @@ func checkMaybeSent(v *check.View) {
 	v.FailAll(rule.NotSent, cancelIf(call.Cancelled), call.Called, "no byte of its request was sent")
 }
 
-// checkNoResend verifies that the client never sends an acquire twice. A frame counts as a resend if an earlier request
-// with the same owner ID, or for the same call, may have reached the server.
+// checkNoResend verifies that the client never resends an acquire that may have reached the server. Two requests count
+// as the same acquire if they share an owner ID or belong to the same call.
 func checkNoResend(v *check.View) {
 	e, call := v.Event, v.Call
 	if v.ReusesID(e) {
@@ -128,14 +128,13 @@ func checkNoResend(v *check.View) {
 	}
 }
 
-// unwritten verifies that the client does not send a request after telling the caller that it was not sent.
+// unwritten verifies that the client never sends a request after reporting it as not sent.
 //
-// A call makes no such promise if it reports an unknown outcome, or if it takes its result from a stray reply. Its
-// request may still be sent after it returns, because the client may be unable to remove the request from a buffer.
+// Calls that return an unknown outcome or the result of a stray reply are exempt. Their requests may already be
+// buffered and can still go out later.
 type unwritten struct {
-	// acquires holds the acquire calls that returned before their request was written. An owner ID appears in the trace
-	// only when the request is written, so these calls are indexed by key and lease instead. The simulator tells a
-	// client's calls apart in the same way.
+	// acquires holds the acquire calls that returned before their requests were written. We don't know their owner IDs
+	// yet, so we identify the calls by key and lease, as the simulator does.
 	acquires facts.Table[returnedAcquire]
 	// withdrawn holds requests that are part of a pending write but were already reported to their callers as not sent.
 	withdrawn []withdrawal

@@ -7,8 +7,8 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks Close (rule closes). Close may wait for work in progress, but no call or connection may remain after
-// it returns.
+// This file checks that Close leaves no call or connection open (see rule closes in PROTOCOL.md). Close may wait for
+// work in progress before returning.
 
 // isAfterClose reports whether the client definitely saw Close before call began.
 func isAfterClose(v *check.View, call *facts.Call) bool {
@@ -50,8 +50,8 @@ func checkNoDialAfterClose(v *check.View) {
 	}
 }
 
-// failShutDown reports a call or connection that is still open after Close returned. It takes the event that started
-// the call or connection, and a description of the problem.
+// failShutDown reports a call or connection that is still open after Close returned. The left argument is the event
+// that started the call or connection.
 func failShutDown(v *check.View, left facts.EventRef, what string) {
 	v.Omit(rule.Closes, v.EventOf(&v.Shutdown.Call), left, "Close has returned, but %s", what)
 }

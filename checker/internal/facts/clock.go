@@ -40,10 +40,9 @@ func (m Moment) Add(span trace.Time) Moment {
 //
 // The reading is the time on the client's clock. It determines whether a timer may have fired.
 //
-// Running time determines whether a timer must have fired. It stops advancing whenever the client wakes later than it
-// asked to, whether because of a late timer, a pause, preemption or a clock jump. For example, if a client asks to wake
-// in 5 ms but is paused for 1 s, its reading advances by 1 s and its running time by 5 ms. The other 995 ms is called a
-// delay.
+// Running time determines whether a timer must have fired. It excludes delays caused by late timers, pauses, preemption
+// and clock jumps. Suppose a client asks to wake in 5 ms but is paused for 1 s. Its reading advances by a full second,
+// but its running time advances by only 5 ms.
 //
 // Unblocked time determines whether the client has used up its slack, the time it is allowed for reacting to an input.
 // It is like running time, but also stops while a write is pending, because a single-threaded client can do nothing
@@ -98,15 +97,14 @@ func (c *Client) advance(reading trace.Time) (slept trace.Time) {
 	return slept
 }
 
-// sleptUntil returns how much running time (see [Clock]) passes if the clock advances to the given reading. Time does
-// not count while the client is preempted or after it should have been woken.
+// sleptUntil returns the running time (see [Clock]) between now and the given clock reading. It excludes any time that
+// the client spends preempted or oversleeping.
 func (c *Clock) sleptUntil(reading trace.Time) trace.Time {
 	return max(0, min(reading, c.wake)-max(c.Highest, c.resumes))
 }
 
-// RecentDelay returns how long the client was held up, for example by a pause, just before the current event. The
-// client may have decided on its current action that much earlier than the trace shows. The result is 0 once the client
-// has had time to catch up.
+// RecentDelay returns how long the client was paused or otherwise delayed just before the current event. The client may
+// be acting on a decision it made before the delay. RecentDelay returns 0 once the client has had time to catch up.
 func (c *Clock) RecentDelay() trace.Time {
 	if c.Running-c.delayedAt > c.slack {
 		return 0

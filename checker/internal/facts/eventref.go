@@ -75,8 +75,7 @@ func (m EventRef) String() string {
 	var what string
 	switch {
 	case m.Kind == trace.BytesReceived:
-		// If the bytes had completed a frame or been malformed, m would refer to that frame rather than to the raw read
-		// (see Client.Input). They must therefore be an incomplete but valid frame.
+		// This must be a partial frame, because complete and malformed frames have their own events (see Client.Input).
 		what = "the start of a valid frame"
 	case m.Frame == wire.OpNone:
 		what = "the malformed frame"

@@ -110,8 +110,8 @@ type Shutdown struct {
 	ReturnedAt Moment `state:"unused: slack"`
 }
 
-// A MatchKey holds the fields that pair a reply with its request (rule match). A grant is identified by the MatchKey of
-// the release that would free it.
+// A MatchKey holds the fields that pair a reply with its request (see rule match in PROTOCOL.md). To identify a grant,
+// we use the MatchKey of its release request.
 type MatchKey struct {
 	ID      uint64 // the owner of an acquire, or the token of a release
 	Key     int32  // negative if no caller uses the key; see keyOf
@@ -386,16 +386,16 @@ func (c *Client) keysWith(token uint64) (count int) {
 	return count
 }
 
-// IsShared reports whether the client may have merged this Release call with another release of the same grant. The
-// other release may come from a second caller, from a cancelled call, or from the client itself. All of them produce
-// identical frames, so the trace does not show which request belongs to which release.
+// IsShared reports whether the client may have merged call with another release of the same grant. The other release
+// may come from a second caller, a cancelled call or the client itself. We cannot tell these releases apart because
+// their frames are identical.
 func (c *Client) IsShared(call *Call) bool {
 	return call.Release && (call.overlaps || c.GrantOf(call.MatchKey).Orphaned)
 }
 
 // MayHaveUnparsedReply reports whether the call's reply may have arrived without appearing in the trace. The simulator
-// stops parsing a connection's input after a [Conn.BadFrame]. The client must stop there too (rule fatal), but a buggy
-// client may read on and find the reply.
+// stops parsing after a [Conn.BadFrame], but a buggy client may keep reading and find the reply (see rule fatal in
+// PROTOCOL.md).
 func (c *Client) MayHaveUnparsedReply(call *Call) bool {
 	conn := c.FindConn(call.Conn)
 	if call.Stage == Answered || conn == nil || conn.BadFrame.Kind == trace.Nothing {
@@ -410,8 +410,7 @@ func (c *Client) MayBeForged(call *Call) bool {
 	if call.forged || call.Release && c.GrantOf(call.MatchKey).Forged {
 		return true
 	}
-	// If the call is tainted, the trace does not show which reply it used. Assume that the reply may be forged if the
-	// client received any unmatched reply, or if any of its connections carried a forged one.
+	// We don't know which reply a tainted call used, so any unmatched or forged reply makes the call suspect.
 	return call.Tainted && (len(c.unmatched) > 0 || First(c.Conns, func(conn *Conn) bool { return conn.forged }) != nil)
 }
 

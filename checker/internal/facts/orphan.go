@@ -15,12 +15,12 @@ type Orphan struct {
 	Late bool
 	// Safe is true if the client must have read the grant and can tell that no caller holds it.
 	Safe bool
-	// Old is true if a caller already received an equal or higher token. A client may remember only the highest token
-	// it handed out, in which case it cannot tell whether an old grant is in use. It is therefore required to release
-	// an old grant only if the matching request is still pending.
+	// Old is true if a caller already received an equal or higher token. Some clients remember only the highest token
+	// they handed out and cannot tell whether an old grant is in use. We therefore require a release only if the grant
+	// answers a pending request.
 	Old bool
 	// Matched is true if the grant answers one of the client's requests, has a unique token, and arrived on a working
-	// connection. The client cannot overlook such a grant unless it closes the connection.
+	// connection. The client must either handle such a grant or close the connection.
 	Matched bool
 }
 
@@ -46,9 +46,8 @@ func (c *Client) unclaimedGrant(e *trace.Event) (_ Orphan, ok bool) {
 		return Orphan{}, false
 	}
 
-	// The client can be sure that nobody holds the grant only if it recognizes the owner ID as its own and has never
-	// seen the token before. A client with a pool may track owner IDs per connection, so the grant must also arrive on
-	// the connection that requested it.
+	// The client knows that a grant is unused only if the token is new and the owner ID is one of its own. A client
+	// with a connection pool might recognize the ID only on the connection that sent the request.
 	owner, ownOwner := c.OwnerOf(e.Owner.N)
 	ownOwner = ownOwner && (owner.conn == e.Conn || c.MostConns == 1)
 	unheld := ownOwner && e.Key != trace.None && !c.WasDelivered(e.Token)
@@ -59,8 +58,7 @@ func (c *Client) unclaimedGrant(e *trace.Event) (_ Orphan, ok bool) {
 	}, true
 }
 
-// isCopyOfCallersGrant reports whether e repeats a grant that was already delivered for a caller. It returns true only
-// if the client is in a position to recognize the duplicate.
+// isCopyOfCallersGrant reports whether the client can recognize e as a duplicate of a caller's grant.
 func (c *Client) isCopyOfCallersGrant(e *trace.Event) bool {
 	match := ReleaseOf(e)
 	if g := c.GrantOf(match); !g.Claimed || g.ReleaseCalled || g.Orphaned {
@@ -73,9 +71,8 @@ func (c *Client) isCopyOfCallersGrant(e *trace.Event) bool {
 	return !c.HasSlack() || First(c.Calls, mayBeUnread) == nil
 }
 
-// ignoredGrant handles a call that returns without the lock even though its grant had arrived. It returns that grant as
-// an orphan. The orphan is marked Safe only if the outcome is Declined, because with any other outcome the client may
-// never have read the grant.
+// ignoredGrant returns the orphan left behind when a call fails even though its grant arrived. The orphan is Safe only
+// if the outcome is Declined, since no other outcome proves that the client read the grant.
 func (c *Client) ignoredGrant(e *trace.Event) (_ Orphan, ok bool) {
 	call := c.Call
 	if call.Reply.Frame != wire.OpGranted {
@@ -92,9 +89,8 @@ func (c *Client) ignoredGrant(e *trace.Event) (_ Orphan, ok bool) {
 	}, true
 }
 
-// UnparsedGrants returns the maximum number of grants that the client may have received in e without the trace showing
-// them. The simulator stops parsing a connection's input after a close or a fatal frame, but the client might keep
-// reading.
+// UnparsedGrants returns an upper bound on the number of grants in e's unparsed bytes. The simulator stops parsing
+// after a close or a fatal frame, but the client might keep reading.
 func (c *Client) UnparsedGrants(e *trace.Event) (count int) {
 	if !c.isUnparsed(e) {
 		return 0
@@ -118,9 +114,8 @@ func (c *Client) isUnparsed(e *trace.Event) bool {
 	return e.Kind == trace.ReplyRead && c.IsFatal(e) && !IsResult(e.Frame)
 }
 
-// recordUnparsed handles input that the simulator did not parse, such as bytes that follow a fatal frame. The client
-// may still find grants in those bytes and release them. To permit those releases, recordUnparsed marks every grant
-// that was on its way over this connection as an orphan.
+// recordUnparsed marks the connection's in-flight grants as orphans if the simulator did not parse e. This allows the
+// client to release any grants it finds in the unparsed bytes.
 func (c *Client) recordUnparsed(e *trace.Event) {
 	if !c.isUnparsed(e) {
 		return

@@ -20,8 +20,8 @@ func (c *Client) Reset() {
 //
 // The event must be one of this client's inputs, actions or calls, or a crash, clock jump or fault that affects it.
 func (c *Client) Begin(e *trace.Event) (timePassed bool) {
-	// If e is a clock jump, subtract the jump to get the time just before it. That time must be recorded because the
-	// client may have seen it: a client that is starting up can read its clock without producing an event.
+	// If the clock jumped, advance to the time just before the jump. A client that is starting up may have read the old
+	// time without producing an event.
 	slept := c.advance(e.Local - e.Jump)
 	if c.Health.Since.Step == Never.Step && !c.Health.faulty && c.Server.Leader() != trace.None {
 		c.recordHealed(e, slept)
@@ -74,11 +74,11 @@ func (c *Client) answeredBy(e *trace.Event) *Request {
 	return nil
 }
 
-// recordHealed records when the leader became reachable again. It is called with the client's first event after that
-// point, and with the running time since the client's previous event.
+// recordHealed records when the leader became reachable again. e is the client's first event since the recovery, and
+// slept is the running time since its previous event.
 //
-// The elapsed time is known only on the simulator's clock. To avoid overestimating it on the client's clock,
-// recordHealed assumes that the client's clock runs as slowly as the drift limit allows.
+// We have to convert the elapsed time from the simulator's clock to the client's. To avoid overestimating, we assume
+// that the client's clock runs as slowly as the drift limit allows.
 func (c *Client) recordHealed(e *trace.Event, slept trace.Time) {
 	passed := e.At - c.Health.changedAt
 	passed -= passed / 1_000_000 * trace.Time(c.ClientPPM)
@@ -589,13 +589,12 @@ func MostSpecific(rules rule.Set) rule.Invariant {
 	return rule.Match
 }
 
-// isSending reports whether the client may still be inside the function that writes req. If so, a reply that arrives
-// now would be lost by a buggy client that starts listening for the reply only after the write returns.
+// isSending reports whether the client may still be inside the function that writes req. A buggy client that starts
+// listening only after the write returns would miss a reply in this window.
 func (c *Client) isSending(req *Request) bool {
 	if c.Traits.Sockets {
-		// In a real process, the write system call returns as soon as the socket buffers the bytes, even if the
-		// simulated write is still pending. The client can therefore still be sending only if a thread was preempted
-		// right at the write and has not yet resumed.
+		// A real process returns from write as soon as the socket buffers the bytes, even if the simulated write is
+		// pending. The exception is a thread that was preempted during the write and has not yet resumed.
 		return c.Highest < c.resumes && req.WrittenAt.Running == c.Running
 	}
 	return !req.Sent

@@ -281,9 +281,9 @@ func (c *Client) DescribeSplit(e *trace.Event) []string {
 		"bytes by step %d", conn.accepted-e.Offset, conn.acceptedIn)}
 }
 
-// DescribeCutOff helps explain a failed handshake. If an earlier connection went down partway through a frame or write,
-// a buggy client may have carried the leftover bytes over to the new connection. DescribeCutOff returns report lines
-// about the most recent such connections. It returns nil unless the given connection is in its handshake.
+// DescribeCutOff returns report lines about recent connections that went down partway through a frame or write. These
+// can explain a failed handshake, because a buggy client may carry leftover bytes over to its next connection. The
+// result is nil unless the given connection is in its handshake.
 func (c *Client) DescribeCutOff(id trace.ConnID) (lines []string) {
 	if conn := c.FindConn(id); conn == nil || !conn.Open || conn.Greeted {
 		return nil

@@ -8,10 +8,9 @@ import (
 
 // An unmatchedReply is a reply that matched no written request when it arrived.
 //
-// Such a reply normally requires the client to close the connection. However, an asynchronous client may match it to a
-// request that is queued but not yet written, and so see nothing wrong. To avoid a false alarm, the checker stops
-// checking (taints) the connection as soon as the trace reveals such a match. If the match would not be visible in the
-// trace, the connection is tainted right away.
+// Normally the client must close the connection. However, an asynchronous client may pair the reply with a request that
+// is still in its send queue. If we see this happen, we stop checking the connection to avoid a false alarm. We also
+// stop if it could happen without showing up in the trace.
 type unmatchedReply struct {
 	MatchKey
 	reply EventRef
@@ -25,9 +24,8 @@ func (c *Client) recordUnmatched(e *trace.Event) {
 	match := MatchKeyOf(e)
 	c.unmatched = append(c.unmatched, unmatchedReply{MatchKey: match, reply: RefTo(e)})
 
-	// The client may mistake this reply for the result of a background release that it has not written yet, and skip
-	// the write. No caller is waiting for that result, so the trace would never reveal the mix-up. Stop checking the
-	// connection now.
+	// Stop checking the connection if the reply could match a queued background release. The client might consider the
+	// release done and never send it. We would not notice, because no caller is waiting for the result.
 	g := c.GrantOf(match)
 	if match.Release && (g.Orphaned || g.ReleaseCalled && !g.Released && !g.NotFound) {
 		c.taintConn(e.Conn)

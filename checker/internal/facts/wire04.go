@@ -22,8 +22,8 @@ func (c *Client) requestWithID(e *trace.Event) *Request {
 // ReusesID reports whether the request written in e reuses the ID of an unanswered request.
 func (c *Client) ReusesID(e *trace.Event) bool { return isByID(e) && c.requestWithID(e) != nil }
 
-// greetsByWriting reports whether writing the digest completes the client's handshake. On wire 0.4, the client must
-// also wait for the node to accept the digest.
+// greetsByWriting reports whether the handshake ends when the client writes its digest, as in protocol version 0.3. In
+// version 0.4, the client must also wait for the node to accept the digest.
 func (c *Client) greetsByWriting() bool { return c.Traits.Wire == trace.Wire03 }
 
 // acceptsSecret reports whether the frame in e ends a handshake by accepting the client's digest.
@@ -59,8 +59,8 @@ func (call *Call) wasRejected() bool {
 	return call.Reply.Frame == wire.OpMoved || call.Reply.Frame == wire.OpError
 }
 
-// RejectionsInARow returns how many times in a row the client has retried the call immediately after a rejection. Call
-// it when a request is being written; the count includes that request.
+// RejectionsInARow returns the number of consecutive times that call was rejected and immediately retried. It must be
+// used while a request is being written, and the count includes the current attempt.
 func (c *Client) RejectionsInARow(call *Call) uint8 {
 	if !call.wasRejected() || c.Highest > call.ChangedAt.Reading {
 		return 0

@@ -21,8 +21,8 @@ func checkCallLimits(v View) {
 	}
 }
 
-// passedLimit checks whether the call has exceeded one of its time limits. If so, it returns a description of the limit
-// and its length, measured from the start of the call. Otherwise the description is empty.
+// passedLimit returns the name and duration of a time limit that call has exceeded, or "", 0 if there is none. The
+// duration is measured from the start of the call.
 func passedLimit(v View, call *facts.Call) (what string, limit trace.Time) {
 	if !v.HasPassed(call.Start, min(v.Grace, v.ConnectTimeout)) {
 		return "", 0 // Fast path: not even the shortest limit has passed.
@@ -39,8 +39,7 @@ func passedLimit(v View, call *facts.Call) (what string, limit trace.Time) {
 	case call.Stage == facts.Awaiting && v.HasPassed(call.ReplyDue, grace):
 		return "its limit for the reply", call.ReplyDue.Reading + grace - call.Start.Reading
 	default:
-		// The core sends the server whatever is left of the caller's wait after finding a connection. It rounds that
-		// value up to whole seconds and never sends 0, so the call can take up to one second longer.
+		// Allow an extra second, because the core rounds the remaining wait up to whole seconds and never sends 0.
 		what, limit = "its limit for the whole wait", search+trace.Second+grace
 		if call.Stage == facts.Writing {
 			limit += v.ReplyStallMax

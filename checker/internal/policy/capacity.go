@@ -81,17 +81,16 @@ func isOver(v View, release bool, limit int) bool {
 	return load >= limit
 }
 
-// add records that the core reserved capacity to release the grant it just received. The core keeps at most MaxHeld
-// reservations, each until its release completes. Beyond that limit, the core may evict any of them. The trace does not
-// show which one, so add then forgets them all.
+// add records that the core reserved capacity to release a new grant. If there are more than MaxHeld reservations, the
+// core may evict one. We cannot tell which, so we forget them all.
 func (r *reservations) add(v View) {
 	r.held++
 	if isOver(v, true, v.MaxHeld-r.held+1) {
 		r.grants = r.grants[:0]
 		return
 	}
-	// Measure the lease from the time the clock showed when the request was written. Using v.Highest could make the
-	// reservation last too long, because the clock may have jumped backward before the core saw that value.
+	// Measure the lease from when the request was written. Don't use v.Highest: after a backward clock jump it may be
+	// ahead of the core's clock, and the reservation would last too long.
 	until := v.Request.WrittenAt.Add(v.Request.Lease)
 	r.grants = append(r.grants, reservation{facts.ReleaseOf(v.Event), until})
 }

@@ -31,8 +31,8 @@ func checkConnLimits(v View) {
 	checkHeartbeat(v, conn)
 }
 
-// checkWriteEndsWithCall requires the core to close conn if a call's deadline passes while its request is being
-// written.
+// checkWriteEndsWithCall verifies that the core closes conn if a caller's deadline expires in the middle of writing the
+// request.
 func checkWriteEndsWithCall(v View, conn *facts.Conn) {
 	late := facts.First(v.Calls, func(call *facts.Call) bool {
 		return call.Stage == facts.Writing && call.Conn == conn.ID && v.HasPassed(call.Deadline, 0)
@@ -72,8 +72,8 @@ func checkHeartbeat(v View, conn *facts.Conn) {
 	}
 }
 
-// failKept reports that the core kept a connection open after a dial, write or request exceeded its time limit. It
-// takes the event that started the operation and a description of the operation for the report.
+// failKept reports that the core kept a connection open after a dial, write or request timed out. start is the event
+// that began the operation.
 func failKept(v View, i rule.Invariant, start *facts.EventRef, what string, limit trace.Time) {
 	v.Omit(i, v.EventOf(start), facts.RefOfKind(trace.DialStarted),
 		"%s took longer than %s, but the core did not close the connection", what, trace.Span(limit))
@@ -97,9 +97,8 @@ func mayMissReply(v View, conn *facts.Conn) bool {
 	}) != nil
 }
 
-// noteLimitKept records coverage when the core reacts correctly to a time limit. Closing the connection after a missing
-// reply exercises the "overdue" rule, and probing a silent connection exercises the "heartbeat" rule. This is separate
-// from checkConnLimits, which notices a time limit only when the core fails to react.
+// noteLimitKept records rule coverage when the core correctly handles an overdue reply or a silent connection. We
+// cannot do this in checkConnLimits, which sees only violations.
 func noteLimitKept(v View) {
 	conn := v.Conn
 	switch {

@@ -15,8 +15,8 @@ import (
 
 // hint verifies that when a "moved" or "notice" frame names a leader, the core dials that leader next.
 //
-// A node can revoke its hint, for example by reporting that there is no leader. If that node has already served
-// requests, the core should reconnect to it, and following the revoked hint is a violation.
+// A node can revoke its hint, for example by reporting that there is no leader. If the node has already served
+// requests, the core must ignore the revoked hint and should redial the same node.
 type hint struct {
 	given, revoked bool
 	node           int16
@@ -155,8 +155,8 @@ func (k *backoff) encode(e *facts.Encoder) { e.Timer(k.until, 0) }
 // dialBurst is the number of dials allowed in excess of the steady rate while a backoff is still growing.
 const dialBurst = 64
 
-// pace verifies that the core slows down its dials when they keep failing. After an initial burst, the interval between
-// dials must reach at least the smallest of the configured backoff caps, allowing for jitter.
+// pace verifies that the core backs off when its dials keep failing. After an initial burst, the core may dial only
+// once per interval. We derive the interval from the smallest backoff cap, allowing for jitter.
 //
 // The check works like a rate limiter. Each dial moves the paidBy timestamp forward by one interval. If paidBy gets
 // more than dialBurst intervals ahead of the clock, the core is dialing too fast.
@@ -171,8 +171,8 @@ func (k *pace) observe(v View, cause *closeCause) {
 	case v.GoesDown(e) && (v.Conn.Admitted && !v.Conn.Used || isLeftByCaller(v, cause)):
 		k.paidBy = 0 // The node was not at fault, so no backoff is required.
 	case e.Kind == trace.DialStarted && !v.Shutdown.Called && v.Reading == v.Highest:
-		// The condition above excludes two cases. During Close, the core deliberately uses its shortest backoff. After
-		// a backward clock jump, v.Highest stands still for a while, so even well-spaced dials would look like a burst.
+		// We skip this check during Close, when the core deliberately uses its shortest backoff. We also skip it after
+		// a backward clock jump, which freezes v.Highest and makes well-spaced dials look like a burst.
 		least, _ := capsOf(v.Options)
 		every := max(shortest(v, least), v.DialSpacing)
 		k.paidBy = max(k.paidBy, v.Highest) + every

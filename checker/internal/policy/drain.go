@@ -130,9 +130,8 @@ func (k *drain) checkTimers(v View) {
 	}
 }
 
-// checkEnded runs once Close should have finished its work, and reports any call or connection that is still open.
-// Close itself need not return until the transport has torn down every connection. conn is the current connection, or
-// nil.
+// checkEnded reports any call or connection that is still open at the end of the drain. Close may keep blocking until
+// the transport has torn down every connection. conn is the current connection, or nil.
 func (k *drain) checkEnded(v View, conn *facts.Conn) {
 	fail := func(left facts.EventRef, what string) {
 		over := "Close's grace period of " + trace.Span(v.CloseGrace) + " has expired"

@@ -10,13 +10,12 @@ import (
 	"ticketing/model/trace"
 )
 
-// lane checks the release lane, the core's queue of orphaned grants to release (rules lane-end and order). The core
-// must write each release immediately, ahead of other requests. It must resend the release on every new connection
+// lane checks the release lane, the core's queue of orphaned grants (see rules lane-end and order in POLICY.md). The
+// core must write each release immediately, ahead of other requests. It must resend the release on every new connection
 // until a reply arrives or LaneTimeout passes. A full lane drops the newest orphan.
 //
-// The core does not queue a grant that it thinks a caller may hold (rule held-grant). The trace does not always show
-// what the core decided. When in doubt, the checker does not require the release, but assumes that it takes up space in
-// the lane.
+// The core skips grants that a caller may still hold (rule held-grant). If we cannot tell whether a grant was queued,
+// we count it toward the lane's capacity but do not require a release.
 type lane struct {
 	orphans []orphan
 }
@@ -87,9 +86,8 @@ func (k *lane) add(v View, arrived *facts.Orphan) {
 		}
 		return
 	}
-	// The lane is full, and it is unclear which orphan the core dropped. This grant was identified as an orphan only
-	// when its call returned, and the trace lists returns after all frames of the same step. The core may therefore
-	// have queued it ahead of the other orphans from this step, so make their releases optional.
+	// If the lane is full, make this step's releases optional, because we cannot tell which orphan the core dropped.
+	// The trace lists call results at the end of each step, so this orphan may actually have been queued first.
 	if len(k.orphans) >= v.MaxLane && v.Event.Kind == trace.OutcomeReached {
 		k.exemptNewest(v)
 	}
@@ -136,8 +134,8 @@ func (k *lane) check(v View) {
 		k.omit(v, o, "the core did not release it")
 	}
 
-	// After the clock jumps backward, the core's idea of the current time may lag behind the checker's. An orphan that
-	// looks expired here may then still be in the core's queue, so do not expire any until the clock catches up.
+	// After a backward clock jump, don't expire orphans until the clock catches up. The core's time may lag behind
+	// ours, so they could still be in its queue.
 	behind := v.Reading < v.Highest
 	k.orphans = slices.DeleteFunc(k.orphans, func(o orphan) bool {
 		pending := func(req *facts.Request) bool { return req.MatchKey == o.MatchKey }

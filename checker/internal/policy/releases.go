@@ -6,12 +6,12 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks callers' releases. Concurrent releases of the same grant must share one request (rule one-release),
-// and the result must report how many times that request was sent (rule resent-n).
+// This file checks Release calls. Concurrent releases of the same grant must share one request (rule one-release). The
+// result must report how many times the request was sent (rule resent-n).
 
-// hasJoined reports whether the core must merge this call with any concurrent Release calls for the same grant. Merging
-// is not guaranteed if the core may already be releasing the grant as an orphan. Nor is it guaranteed if the core is
-// full or closed, since the call may then be rejected.
+// hasJoined reports whether the core must merge this call with any concurrent Release calls for the same grant. There
+// are two exceptions: the core may already be releasing the grant as an orphan, and a full or closed core may reject
+// the call.
 func hasJoined(v View, call *facts.Call, r *capacity) bool {
 	return call.Release && !v.GrantOf(call.MatchKey).Orphaned && !r.mayBeFull(call) && !v.Shutdown.Called
 }
@@ -31,8 +31,8 @@ func checkJoined(v View, r *capacity) {
 	}
 }
 
-// checkAttempts verifies the number of attempts the core reports for a release. It skips calls that may have been
-// merged with an earlier release, because their count can include attempts made before the call began.
+// checkAttempts verifies the attempt count that the core reports for a release. It skips calls that may share a request
+// with an earlier release, because the count could include the earlier release's attempts.
 func checkAttempts(v View) {
 	e, call := v.Event, v.Call
 	if !call.Release || e.Attempts == 0 || call.Tainted || v.IsShared(call) {

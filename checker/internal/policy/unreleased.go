@@ -6,9 +6,9 @@ import (
 	"ticketing/model/trace"
 )
 
-// unreleased verifies that Close returns an error if and only if it gave up on a release (rule shut-down). This covers
-// both Release calls that fail during Close and background releases that never get a reply. Neither counts if a later
-// release of the same grant is answered.
+// unreleased verifies that Close returns an error if and only if it gave up on a release (rule shut-down). Giving up
+// means that a Release call failed during Close, or that a background release never got a reply. We ignore the failure
+// if a later release of the same grant gets a reply.
 type unreleased struct {
 	// grants holds the grants that Close may have left unreleased. The value is true if Close was definitely required
 	// to release the grant.

@@ -7,8 +7,8 @@ import (
 	"ticketing/model/trace"
 )
 
-// This file checks that the core writes each request as soon as it can (rule order), but not before the node has
-// answered a leader check (rule handshake).
+// This file checks when the core writes requests. The core must wait for the node to answer a leader check, and then
+// write each request as soon as possible. See rule handshake and rule order in POLICY.md.
 
 // isIdle reports whether the core can write a request to conn now. It returns false if conn is nil. It also returns
 // false while a leader check is in flight, because the core holds requests back until it knows that the node is the

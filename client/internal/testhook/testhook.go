@@ -10,6 +10,6 @@ type Hooks struct {
 	Pause func()
 }
 
-// Set stores h in options, which must be a *client.Options. The parameter is declared as any to avoid an import cycle.
-// Package client assigns Set during initialization.
+// Set stores h in options, which must be a *client.Options. Naming that type here would create an import cycle. Package
+// client assigns Set during initialization.
 var Set func(options any, h Hooks)

@@ -170,10 +170,9 @@ func (c driverClient) acquire(
 
 // release releases the lock that the given acquire operation obtained.
 //
-// The checker needs to know whether the request was resent, because a "not-found" reply could then mean that an earlier
-// attempt succeeded. Drivers do not report this, so we assume two attempts unless the driver says that the lease
-// expired. The assumption applies even without injected faults: a leader change or a cancelled call can also close the
-// connection and force a resend.
+// The checker needs the number of attempts, because "not-found" after a resend can mean that an earlier attempt
+// succeeded. Drivers do not report resends, so we assume two attempts unless the driver reports an expired lease.
+// Resends can happen even without injected faults, for example after a leader change or a cancelled call.
 func (c driverClient) release(op uint64) (outcome model.Outcome, attempts uint8) {
 	r := c.driver.Release(op)
 	if r.Cause == trace.CauseExpired {

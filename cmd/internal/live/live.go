@@ -1,9 +1,9 @@
 // Package live runs a workload against a real Ticketing service in real time and records the history. Call [Run], then
 // check the history with package ticketing/checker.
 //
-// The workload uses two instances of the client under test. This can be our own client or an external one controlled
-// through a driver (see sim/drivers/README.md). Concurrent callers contend for a few locks. They usually hold a lock
-// briefly and release it, but sometimes abandon a lock or cancel a call. Runs cannot be replayed.
+// The workload uses two instances of the client under test: either our own client or an external one controlled through
+// a driver (see sim/drivers/README.md). Concurrent callers contend for a few locks. A caller usually holds a lock
+// briefly and releases it, but sometimes abandons the lock or cancels a call. Runs cannot be replayed.
 //
 // # Recovery check
 //
@@ -12,9 +12,9 @@
 // client must finish all outstanding calls and must acquire and release an unused key twice. If the service is at
 // capacity, a "busy" reply is also accepted. These extra calls are not recorded in the history.
 //
-// To distinguish a stuck client from a failed service, Run probes the service with a fresh client every second while it
-// waits. If a probe gets no reply, Run reports an [Outage]. If the probes succeed but a client keeps failing for longer
-// than its timeouts and backoff can explain, Run returns [ErrStuck].
+// To distinguish a stuck client from a failed service, Run also probes the service with a fresh client every second. If
+// a probe gets no reply, Run reports an [Outage]. If the probes succeed but a client does not recover in time, Run
+// returns [ErrStuck]. The time limit allows for the client's timeouts and backoff.
 //
 // A probe tries to acquire an unused key, and succeeds only if it gets the lock or a "busy" reply. It is not enough for
 // a node to accept the connection, redirect the client or reply "no_leader". A "timed-out" result is also a failure,

@@ -55,9 +55,8 @@ func (n *faultyNetwork) stopFaults() {
 	n.network.Reset()
 }
 
-// observe runs the release function while counting how many times the request is actually sent. It returns the
-// function's results, with one correction: a NotFound outcome is reported with a single attempt if the traffic shows
-// that the request was never resent.
+// observe calls release and returns the outcome and the number of attempts. If the outcome is NotFound and the network
+// traffic shows that the request was never resent, observe corrects the number of attempts to 1.
 func (n *faultyNetwork) observe(id grantID, release func() (model.Outcome, uint8)) (model.Outcome, uint8) {
 	n.mu.Lock()
 	n.sends[id] = 0

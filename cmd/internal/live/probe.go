@@ -20,8 +20,8 @@ const (
 	probePause      = 50 * time.Millisecond // delay between probe attempts
 )
 
-// checkReachable returns an error if no request can be sent to the service. It tests this by acquiring an unused key
-// with faults disabled. A service that is electing a leader counts as reachable.
+// checkReachable tries to acquire an unused key with faults disabled, and returns an error if the request cannot be
+// sent. A service that is electing a leader counts as reachable.
 func checkReachable(ctx context.Context, o *Options) error {
 	if o.Driver != "" {
 		return checkListening(ctx, o.Client.Addrs)
@@ -65,8 +65,8 @@ func unreachable(addrs []string, err error) error {
 }
 
 // awaitReply checks that the service is responsive, using a new client with no injected faults. It keeps trying to
-// acquire unused keys until it gets a Granted or Busy outcome, which it returns. TimedOut counts as a failure, because
-// a healthy service would grant an unused key.
+// acquire unused keys and returns the first Granted or Busy outcome. TimedOut counts as a failure, because a healthy
+// service would grant an unused key.
 //
 // If o.replyTimeout elapses or ctx is done first, awaitReply returns the error from the last attempt.
 func awaitReply(ctx context.Context, o *Options) (_ model.Outcome, err error) {

@@ -98,9 +98,8 @@ func (p *proxy) dial(ctx context.Context, node string) (net.Conn, error) {
 	return c, nil
 }
 
-// A hintConn wraps a connection that uses wire format 0.3. When a node sends the leader's address as a hint, hintConn
-// replaces it with the corresponding proxy address. Given the real address, the client would either ignore the hint or
-// bypass the proxy.
+// A hintConn rewrites the leader hints on a connection so that they point to the proxy. Otherwise, the client would
+// either ignore the hints or bypass the proxy. The connection must use wire format 0.3.
 type hintConn struct {
 	net.Conn
 	proxy  *proxy

@@ -26,14 +26,14 @@ type recovery struct {
 	problems []error // for each client, why its latest attempt failed; nil once it works
 }
 
-// awaitRecovery waits until every client has either recovered or failed permanently. The last argument is a channel
-// that must be closed when the workload's goroutines have finished.
+// awaitRecovery waits until every client has either recovered or failed permanently. The channel argument must be
+// closed when the workload's goroutines have finished.
 //
-// It gives up in the following cases:
+// awaitRecovery gives up if:
 //
-//   - If the service stops replying, probeErr describes the failure.
-//   - If a client takes too long to recover, err wraps ErrStuck.
-//   - If ctx is cancelled, err is the context's cause.
+//   - the service stops replying (probeErr describes the failure)
+//   - a client takes too long to recover (err wraps ErrStuck)
+//   - ctx is cancelled (err is the context's cause)
 //
 // Client calls may still be in progress when awaitRecovery returns. Closing the clients ends them.
 func awaitRecovery(
@@ -55,7 +55,7 @@ func awaitRecovery(
 	// In the worst case, a healthy client must finish its last calls, back off once, time out on each frozen node, and
 	// then wait for a reply. We assume that only a minority of the nodes are frozen.
 	//
-	// Time spent probing does not count toward the limit, so clients get longer on a slow machine or service.
+	// Probing does not count toward the limit, so clients have more time when the machine or service is slow.
 	limit := 2*o.replyTimeout + time.Duration(1+len(o.Client.Addrs)/2)*clients[0].longestTimeout()
 	for waited := time.Duration(0); ; waited += watchPause {
 		reply, err := awaitReply(ending, o)

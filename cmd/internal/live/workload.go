@@ -32,9 +32,9 @@ func newWorkload(o *Options) *workload {
 	return w
 }
 
-// run starts the goroutines that make the calls. It blocks until ctx is done, the time or operation limit is reached,
-// or a client fails permanently. The goroutines then finish their current operations in the background. The returned
-// channel is closed when they have all exited.
+// run starts the workload's goroutines. It blocks until ctx is done, the time or operation limit is reached, or a
+// client fails permanently. Operations in progress then finish in the background. The returned channel is closed when
+// all the goroutines have exited.
 func (w *workload) run(ctx context.Context, clients []lockClient) <-chan struct{} {
 	ctx, end := context.WithTimeout(ctx, w.options.Duration)
 	defer end()

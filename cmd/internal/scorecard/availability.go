@@ -56,9 +56,9 @@ func (b benchmark) Table() (string, error) {
 	return table.String(), err
 }
 
-// aheadBelow determines when the scorecard marks another client as "ahead" of ours: its failure rate must be below this
-// fraction of our client's rate. A smaller difference could be noise. When we benchmarked our own client on five sets
-// of eight seeds, its failure rate dropped as low as 58% of the baseline by chance alone.
+// aheadBelow is the threshold for marking another client as "ahead", as a fraction of our own client's failure rate.
+// The margin is wide because the benchmark is noisy: across five sets of eight seeds, our own rate fell as low as 58%
+// of the baseline by chance alone.
 const aheadBelow = 0.5
 
 // Against returns the table cell that compares b with our client during outage i.

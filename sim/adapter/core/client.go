@@ -86,9 +86,8 @@ func (c *Client) addFinding(f *trace.Failure) {
 	}
 }
 
-// checkComplete verifies that a grant includes its lease and that a release result includes its attempt count. These
-// details are required of the core but optional for other clients, so the general checks do not notice if they are
-// missing.
+// checkComplete verifies that a grant includes its lease and that a release result includes its attempt count. The
+// general checks treat these fields as optional, but the core must always set them.
 func checkComplete(e *adapter.Effect) *trace.Failure {
 	switch {
 	case e.Outcome == trace.Granted && e.Lease == 0:
@@ -102,8 +101,8 @@ func checkComplete(e *adapter.Effect) *trace.Failure {
 // leakCheckInterval is the number of steps between checks for leaked slots. One check costs as much as a few steps.
 const leakCheckInterval = 16
 
-// checkLeaks looks for leaked table slots, which would otherwise go unnoticed until memory runs out. To save time, it
-// normally does so only periodically and after Close. Under the model checker, it checks every step.
+// checkLeaks looks for leaked table slots, which would otherwise go unnoticed until memory runs out. To save time, we
+// normally check only periodically and after Close. Under the model checker, we check on every step.
 func (c *Client) checkLeaks() *trace.Failure {
 	closed := len(c.effects) > 0 && c.effects[len(c.effects)-1].Outcome == trace.Closed
 	if !closed && !c.setup.Scope && c.steps%leakCheckInterval != 0 {

@@ -40,10 +40,10 @@ func (f *codeFile) hasChanged() bool {
 	return hashFile(f.path) != f.sum
 }
 
-// identify returns a nonzero hash of a running driver's code, along with the files that must remain unchanged for the
-// hash to stay valid. The hash depends on the files' contents, not their locations. Unreadable files are ignored.
+// identify returns a nonzero hash of a running driver's code and a list of files to watch. The hash is valid until one
+// of the files changes. It depends on file contents, not locations. Unreadable files are ignored.
 //
-// The last argument lists the paths the driver has accessed so far.
+// The caller sets used to the paths that the driver has accessed so far.
 func identify(command, ready string, pid int, used []string) (build uint64, code []codeFile) {
 	proc := fmt.Sprintf("/proc/%d/", pid)
 	workDir, _ := os.Readlink(proc + "cwd")
@@ -66,8 +66,8 @@ func identify(command, ready string, pid int, used []string) (build uint64, code
 		}
 	}
 
-	// Hash the files named on the command line, but watch a file for changes only if the driver has accessed it. Any
-	// other file may be a log, which changes constantly.
+	// Hash every file named on the command line, but watch only the ones that the driver has accessed. The rest may be
+	// logs, which change constantly.
 	var sums []string
 	cmdline, _ := os.ReadFile(proc + "cmdline")
 	for _, arg := range strings.Split(string(cmdline), "\x00")[1:] {

@@ -37,11 +37,11 @@ func (cs *calls) begin(in *adapter.Input) uint64 {
 	return cs.last
 }
 
-// end completes a call with the result the driver reported. It returns an error if the call is not open or cannot have
-// that result.
+// end completes a call with the result the driver reported. It returns an error if the call is not open or the result
+// is invalid for the call.
 //
-// If an acquire returns a result that only a release can have, or vice versa, the client probably matched a reply to
-// the wrong call. That is a client bug, so the error is a [*trace.Failure].
+// If an acquire returns a release result, or vice versa, the client probably matched a reply to the wrong call. That is
+// a client bug, so the error is a [*trace.Failure].
 func (cs *calls) end(r lines.Return) (adapter.Effect, error) {
 	i := slices.IndexFunc(cs.open, func(c call) bool { return c.number == r.Op })
 	if i < 0 {

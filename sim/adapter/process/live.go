@@ -167,8 +167,8 @@ func (l *Live) Connect(secret string, addrs []string) { l.send(lines.New(secret,
 
 // Acquire requests a lock. If ctx is done first and the client supports cancellation, Acquire cancels the call.
 //
-// The outcome is [trace.Failed] if the driver fails or has not responded 5 seconds after the requested wait ends. A
-// late response is not treated as a client bug, because it may just mean the machine is overloaded.
+// The driver has the requested wait plus 5 seconds to respond. If the driver is late or fails, the outcome is
+// [trace.Failed]. A late response does not count as a client bug, because the machine may just be overloaded.
 func (l *Live) Acquire(ctx context.Context, key string, wait, lease time.Duration) lines.Return {
 	op, returned := l.begin(lines.Return.EndsAcquire)
 	l.send(lines.Acquire(op, key, wait, lease))

@@ -6,9 +6,9 @@
 // process's clock, network, random numbers and thread scheduling under the simulator's control. This requires Linux,
 // glibc and a C compiler. Alternatively, [Live] runs the same driver in real time on any operating system.
 //
-// If a driver fails to start or violates the line protocol, it cannot be tested, and the error explains how to fix it.
-// Once the driver is ready, a crash, an infinite loop or excessive output counts as a client failure. Both errors and
-// failures quote the tail of the driver's log, which holds all of its non-protocol output.
+// If a driver fails to start or violates the line protocol, testing stops with an error that suggests a fix. If it
+// crashes, loops forever or prints too much after becoming ready, the run reports a client failure. Either report
+// quotes the tail of the driver's log, which holds all non-protocol output.
 package process
 
 import (

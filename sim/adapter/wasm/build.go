@@ -64,10 +64,10 @@ func Compile(ctx context.Context, pkg, file string, goFlags ...string) error {
 	return fmt.Errorf("cannot compile %s to WebAssembly: %w", pkg, err)
 }
 
-// compileDir returns the directory in which to compile pkg. This is normally the working directory.
+// compileDir returns the directory in which to compile pkg.
 //
-// [Full] is compiled in its own module's directory instead, unless that module is vendored. A Go binary embeds the name
-// of the main module, so compiling in the user's module would give the same code a different hash in every project.
+// We compile [Full] in its own module so that it has the same hash in every project. (A Go binary embeds the name of
+// the main module.) Other guests, and vendored copies of Full, use the working directory.
 func compileDir(ctx context.Context, pkg string) string {
 	if pkg != Full {
 		return "."

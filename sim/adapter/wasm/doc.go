@@ -6,11 +6,12 @@
 //   - Each client process is an instance with its own clock, which is frozen during a step. The step ends when the
 //     runtime would sleep, and the sleep duration determines the client's deadline.
 //   - Random numbers are derived from the process's seed.
-//   - The simulator randomly preempts goroutines at function entries and synchronization operations (the client.switch
-//     fault) and around every network operation. A preempted goroutine either yields or sleeps. Because the simulator
-//     makes these choices, schedules can be recorded and shrunk. Data races are not detected; use the race detector to
-//     find them.
+//   - The simulator randomly preempts goroutines around network operations. With the client.switch fault, it also
+//     preempts them at function entries and synchronization operations. A preempted goroutine either yields or sleeps.
 //   - Each process starts from a memory snapshot, so runs are independent of each other.
+//
+// The simulator can record and shrink goroutine schedules. It does not detect data races; use the race detector for
+// that.
 //
 // A client fails if it panics, exits, deadlocks, loops forever, grows its memory by more than 128 MiB, or prints more
 // than 16 MiB in one step. A guest's output goes to its log, and failures quote the tail of the log.

@@ -10,8 +10,8 @@ import (
 // To catch infinite loops, a guest's code is instrumented to consume one unit of "fuel" per jump and to trap when the
 // fuel runs out.
 //
-// A watchdog goroutine would not work. The host cannot interrupt guest code, so its next garbage collection would wait
-// forever for the looping guest, with all other goroutines stopped.
+// A watchdog goroutine would not work, because the host cannot interrupt guest code. The host's next garbage collection
+// would stop the watchdog and then wait forever for the looping guest.
 const (
 	fuelAddress = 32      // address of the uint32 fuel counter in guest memory; Go leaves the first 4 KiB unused
 	stepFuel    = 1 << 26 // about a second of computation

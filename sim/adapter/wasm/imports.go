@@ -134,8 +134,8 @@ func (m *machine) handle(kind abi.Kind, data []byte) error {
 func (m *machine) pause([]uint64) uint64 { return uint64(m.scheduler.pause(m.now)) }
 
 // passes(function, stackPointer) returns 1 if the goroutine should skip the current preemption point. The guest calls
-// it when the preemption countdown reaches zero, with the index of the function about to run. Skipping a point executes
-// no Go code in the guest, so it has no effect on the run.
+// it when the preemption countdown reaches zero. The first argument is the index of the function about to run. A
+// skipped point executes no Go code in the guest, so it does not affect the run.
 func (m *machine) passes(args []uint64) uint64 {
 	returnAddress := binary.LittleEndian.Uint64(m.at(args[1], 8))
 	if !m.scheduler.preempter.Passes(m.points.pointAt(uint64(uint32(args[0])), returnAddress)) {
@@ -207,9 +207,9 @@ func (m *machine) fdstatGet(args []uint64) uint64 {
 	return 0
 }
 
-// pollOneoff detects when the guest is idle. The runtime makes a blocking poll only when all goroutines are blocked,
-// with a timeout that expires at the next timer. Instead of waiting, pollOneoff reports standard input as readable,
-// which tells the guest to end the step.
+// pollOneoff detects when the guest is idle. The runtime makes a blocking poll only when all goroutines are blocked.
+// The poll's timeout tells us when the next timer is due. Instead of waiting, we report standard input as readable,
+// which makes the guest end the step.
 func (m *machine) pollOneoff(args []uint64) uint64 {
 	const (
 		subscriptionSize, tagAt, timeoutAt = 48, 8, 24

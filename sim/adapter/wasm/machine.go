@@ -23,8 +23,8 @@ import (
 // runtimeEnv configures the guest's Go runtime. The garbage collector runs only when memory use nears the limit, which
 // is rare.
 //
-// Stack shrinking is disabled because it moves stacks. Restoring the memory snapshot does not restore the stack
-// pointer, so the pointer would be invalid if its stack had moved.
+// We disable stack shrinking because it moves stacks. That would leave the stack pointer dangling after a restore,
+// since the pointer is not part of the memory snapshot.
 var runtimeEnv = []string{"GOGC=off", "GOMEMLIMIT=96MiB", "GODEBUG=gcshrinkstackoff=1"}
 
 // A machine is an instance of a program. It is reused for successive client processes.

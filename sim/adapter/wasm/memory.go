@@ -9,8 +9,8 @@ const (
 // A memory is a machine's linear memory. It implements experimental.LinearMemory.
 //
 // WebAssembly memory cannot shrink, so restoring the snapshot resets the contents but not the size. The restored Go
-// runtime is unaware of the extra space and asks to grow the memory again, although it then reuses the same addresses.
-// The nominal size therefore increases with every run, while actual usage does not.
+// runtime does not know about the extra space and asks for more, so the nominal size grows with every run. Actual usage
+// does not grow, because the runtime reuses the same addresses.
 type memory struct {
 	region
 	data  []byte // its length is the nominal size

@@ -13,9 +13,9 @@ import (
 )
 
 // This file instruments a guest's code to decrement a counter at each preemption point. When the counter reaches zero,
-// the code asks the host whether to skip the point and, if not, calls a hook in package guest. Points are inserted:
+// the code asks the host whether to preempt and, if so, calls a hook in package guest. We insert points:
 //
-//   - on entry to every function in the guest's own packages, meaning all except the standard library and [unpreempted]
+//   - on entry to the guest's own functions (those outside the standard library and the [unpreempted] packages)
 //   - on entry to the methods of sync.Mutex and sync.RWMutex
 //   - before other synchronization operations in the guest's own functions; see [synchronizes]
 //
@@ -252,9 +252,8 @@ func (p *pointInserter) insertAtCalls(code []byte) (out []byte) {
 	}
 }
 
-// point returns the code for a preemption point at the entry to the function with the given index. The code calls the
-// preemption hook with that function's first instruction as the return address, so a preempted goroutine resumes at the
-// start of the function.
+// point returns the code for a preemption point on entry to the given function. The code sets the preemption hook's
+// return address so that the goroutine resumes at the start of the function.
 func (p *pointInserter) point(index uint64, isClosure bool) []byte {
 	const stackPointer, closurePointer = 0, 1 // global variables
 

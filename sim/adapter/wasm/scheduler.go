@@ -9,9 +9,8 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// To bound how long it delays a client, the scheduler puts goroutines to sleep only during short time windows called
-// stalls. Every sleep finishes by the end of the stall, so the delay is at most stallLength no matter how many
-// goroutines sleep.
+// The scheduler puts goroutines to sleep only during short windows called stalls. Every sleep finishes by the end of
+// the stall. This limits the client's delay to stallLength, no matter how many goroutines sleep.
 const (
 	stallLength = 64 * trace.Millisecond
 	stallPeriod = 4 * stallLength // minimum running time between the starts of two stalls
@@ -25,9 +24,8 @@ var pauseProbabilities = [...]uint16{0, choice.ProbOne / 32, choice.ProbOne / 8,
 // Aligning sleeps in this way lets several goroutines wake at the same instant.
 var pauses = [...]trace.Time{0, -1, -2, -8, trace.Millisecond, 8 * trace.Millisecond, stallLength}
 
-// switchPauses lists the possible pauses for a preempted goroutine, encoded as in [pauses]. Most are sleeps, because a
-// goroutine that merely yields resumes before the next input arrives and so cannot race with it. The longer the sleep,
-// the more inputs can arrive in the meantime.
+// switchPauses lists the possible pauses for a preempted goroutine, encoded as in [pauses]. Most are sleeps, which let
+// the goroutine race with new inputs. Longer sleeps let more inputs arrive. A yield always ends before the next input.
 var switchPauses = [...]trace.Time{
 	-1, -8, briefPause, briefPause, briefPause, briefPause,
 	trace.Millisecond, 8 * trace.Millisecond, stallLength, stallLength, stallLength, stallLength,
@@ -36,8 +34,8 @@ var switchPauses = [...]trace.Time{
 // briefPause is a very short sleep for a preempted goroutine. It gives the simulator a chance to start a call, cancel a
 // call or close the client before the goroutine resumes (the "caller.in-preemption" fault).
 //
-// Longer sleeps are rate-limited (see stallLength), so they can interrupt a quick operation such as a shutdown only
-// once or twice. Brief pauses add almost no delay, so they are allowed at any time.
+// Brief pauses add almost no delay, so we allow them at any time. Longer sleeps are confined to stalls (see
+// stallLength) and can hit a quick operation, such as a shutdown, only once or twice.
 const briefPause = 100 * time.Nanosecond
 
 // switchesMax limits the number of preemptions per step, because each one consumes some of the guest's fuel.
@@ -53,9 +51,8 @@ type scheduler struct {
 
 	// cooldown is the time left until another stall may begin.
 	//
-	// If the simulator wakes the process late, the extra delay does not count toward the cooldown, just as it does not
-	// count against the client in timing checks. Otherwise one late timer could use up the whole cooldown, and
-	// back-to-back stalls would make a correct client look too slow.
+	// Like the timing checks, it ignores time lost when the simulator wakes the process late. Otherwise one late timer
+	// could use up the whole cooldown, and back-to-back stalls would make a correct client look too slow.
 	cooldown trace.Time
 }
 
@@ -96,9 +93,8 @@ func (s *scheduler) preempt(now trace.Time, where string) trace.Time {
 	return pause
 }
 
-// withinStall shortens a sleep so that it ends within the current stall, starting a new stall if one is due. Sleeping
-// is not allowed between stalls, so at those times the sleep is replaced by a yield. Yields and brief pauses are
-// returned unchanged.
+// withinStall shortens a sleep to fit in the current stall, starting a new stall if one is due. Between stalls, it
+// turns the sleep into a yield. It returns yields and brief pauses unchanged.
 func (s *scheduler) withinStall(now, pause trace.Time) trace.Time {
 	if pause <= briefPause {
 		return pause

@@ -48,8 +48,8 @@ func (r *Recorder) Choose(label Label, n int) int {
 // Draws from the [Scenario] stream come first, occur at most once each, and are matched by name. All other draws are
 // matched in order.
 //
-// Old recordings should stay valid when new kinds of draws are added to the simulator. Replay therefore returns 0 for a
-// label that appears nowhere in the recording. This counts as a mismatch only if the recording is exhausted.
+// If a label appears nowhere in the recording, Replay returns 0 without reporting a mismatch. This keeps old recordings
+// valid when the simulator gains new kinds of draws. Drawing past the end of the recording is still a mismatch.
 //
 // The first mismatch is saved as a [Divergence]. Replay then tries to resynchronize: for each draw, it looks a short
 // distance ahead for a recorded draw with the same name. It returns the recorded value, clamped to the requested range,

@@ -11,8 +11,8 @@ import (
 // MaxSlots is the maximum number of slots in a [Queue].
 const MaxSlots = 8192
 
-// defaultInstants is the default number of points in a time window at which [Queue.Take] can schedule an event. It is
-// small enough for an exhaustive search, but large enough to let events with overlapping windows interleave.
+// defaultInstants is the default number of instants that [Queue.Take] chooses from in each window. It is small enough
+// for an exhaustive search, but large enough to let events with overlapping windows interleave.
 const defaultInstants = 8
 
 var (
@@ -139,8 +139,8 @@ func (q *Queue) bounds() (deadline, opens Time) {
 	return deadline, opens
 }
 
-// chooseSlot picks one of the slots whose windows open no later than the deadline. The first loop avoids branches
-// because it is on the hot path and the CPU would often mispredict them.
+// chooseSlot picks a slot whose window opens by the deadline. The first loop is hot, so it is branch-free to avoid
+// mispredictions.
 func (q *Queue) chooseSlot(src choice.Source, deadline, opens Time) int {
 	opens = max(opens, q.now) // all windows that are already open tie for first
 	late := 0

@@ -24,9 +24,9 @@ func (s *Server) commit(now clock.Time, n int16, p *Proposal) (denied bool) {
 	return s.commitAcquire(now, n, p)
 }
 
-// regrant handles a repeated acquire, whose owner already holds the lock or is waiting for it. A holder receives the
-// same token again, with no lease extension. A waiter keeps its position in the queue, but will receive its reply on
-// the connection that carried the new request. regrant returns false if p is not a repeated acquire.
+// regrant reports whether p repeats an earlier acquire and, if so, handles it. If p's owner holds the lock, it gets the
+// same token again, with no lease extension. If the owner is waiting, it keeps its position in the queue and will get
+// its reply on p's connection.
 func (s *Server) regrant(now clock.Time, n int16, p *Proposal) bool {
 	l := &s.Locks[p.Key]
 	if l.Held && l.Owner == p.Owner {

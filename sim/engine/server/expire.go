@@ -51,8 +51,8 @@ func (s *Server) Expired(now clock.Time) (n int) {
 	return n
 }
 
-// Expire expires one of the leases and waits that are due. The host controls the order by choosing k, an index in [0,
-// Expired(now)). If k selects a wait, Expire returns the waiter that timed out and true.
+// Expire expires the k-th lease or wait that is due, where 0 <= k < Expired(now). The host chooses k to control the
+// order. If a wait expired, the wait result is true and denied is the waiter that timed out.
 func (s *Server) Expire(now clock.Time, k int) (denied Waiter, wait bool) {
 	n := s.Leader
 	local := s.local(n, now)

@@ -20,9 +20,8 @@ func (s *Server) Enqueue(w *Waiter) {
 	s.Queued++
 }
 
-// shortQueue determines how dequeue removes the first waiter. In queues up to this length, it shifts the other waiters
-// down, which preserves the slice's capacity and avoids later allocations. Shifting takes linear time, so longer queues
-// are resliced instead.
+// shortQueue is the length above which dequeue removes the first waiter by reslicing instead of shifting. Shifting
+// preserves the slice's capacity and saves allocations, but takes linear time.
 const shortQueue = 256
 
 // dequeue removes and returns the i-th waiter for key.

@@ -8,8 +8,8 @@ import (
 )
 
 // This file implements server behavior specific to wire 0.4. On that wire, a redirect (M) or error (E) applies to a
-// single request, and the session stays open. Both replies guarantee that the request was not executed. It is safe to
-// send them even for a queued acquire, because a new leader never inherits the queue and so cannot grant it later.
+// single request, and the session stays open. Both replies guarantee that the request was not executed. The guarantee
+// holds even for a queued acquire, because a new leader never inherits the queue.
 
 // slot returns the slot that identifies node n on the wire.
 func (s *Server) slot(n int16) uint8 { return wire04.Slot(int(n), len(s.Nodes)) }
@@ -25,9 +25,8 @@ func (s *Server) challenge04(c int32, nonce []byte) {
 	s.Send(c, &wire.Message{Op: wire.OpChallenge, Slot: slot, Text: padded[:]})
 }
 
-// loseQueued drops queued acquires after a leader change. An acquire is dropped if its session is closed, or if the
-// callback returns true for the session's node. If the session is still open, the request ID is saved so that
-// redirectLost can send a reply later.
+// loseQueued drops queued acquires after a leader change. It drops those from closed sessions and those on any node n
+// for which lost(n) is true. For open sessions, it saves the request IDs so that redirectLost can reply later.
 func (s *Server) loseQueued(lost func(n int16) bool) {
 	s.dequeueFunc(func(w Waiter) bool {
 		if s.reachable(w.Reply) {

@@ -10,8 +10,8 @@ import (
 	"ticketing/sim/engine/server"
 )
 
-// This file implements the checker self-test's faults. Each one makes the server violate an assumption in
-// client/PROTOCOL.md, to verify that the invariant checker notices. Only dedicated scenarios enable these faults. The
+// This file implements the faults used in the checker self-test. Each fault makes the server violate an assumption in
+// client/PROTOCOL.md, and the invariant checker must notice. Only dedicated scenarios enable these faults. The
 // assumptions are:
 //
 //   - a-token: tokens strictly increase and are never reused.
@@ -40,8 +40,8 @@ func (s *servers) drawLostTokens() uint64 {
 		return 0
 	}
 	if s.server.Token != s.selfTest.lastToken {
-		// The counter has skipped ahead to avoid a forged token. Even after a rewind, the next token might be higher
-		// than all earlier grants, leaving the checker with no violation to detect.
+		// The counter has skipped ahead to avoid a forged token, so rewinding it might not cause a violation. The next
+		// token could still be higher than any granted so far.
 		return 0
 	}
 	if !s.maybeInject(fault.TokenFromBackup, noTarget) {
@@ -50,11 +50,10 @@ func (s *servers) drawLostTokens() uint64 {
 	return 1 + uint64(s.choose("assumption.backup", s.recentTokens()))
 }
 
-// recentTokens returns how many recently granted tokens a fault can choose from when it reuses a token. This is the
-// number of grants so far, up to a maximum of 8.
+// recentTokens returns the number of recent tokens that a fault may reuse: one for each grant so far, up to 8.
 //
-// The number of grants so far is estimated from the token counter, which normally advances by 1+TokenStep per grant.
-// The counter sometimes skips further, so the fault may pick a token that was never granted.
+// We estimate the number of grants from the token counter, which normally advances by 1+TokenStep per grant. The
+// counter sometimes skips ahead, so a fault may pick a token that was never granted.
 func (s *servers) recentTokens() int {
 	perGrant := 1 + s.p.Server.TokenStep
 	advanced := s.server.Token - s.p.Server.FirstToken
@@ -101,8 +100,8 @@ func (s *servers) jumpLeaderClock() {
 // (a-final). It may put an acquire that was just denied into the lock's wait queue, so that the server grants it later
 // anyway. At most one such acquire is queued at a time.
 //
-// The grant may never happen, because the connection or the leader can fail first. The fault is therefore recorded
-// later, by noteGrant.
+// We don't record the fault yet, because the connection or the leader may fail before the lock is granted. See
+// noteGrant.
 func (s *servers) maybeQueueDenied(key int32, owner uint64, lease uint32, reply server.ReplyTo) {
 	l := &s.server.Locks[key]
 	canWait := l.Held && len(l.Queue) < s.p.Server.QueueMax
@@ -138,10 +137,9 @@ func (s *servers) LeaseTime(_ uint64, lease clock.Time) clock.Time {
 	return lease
 }
 
-// maybeIgnoreRelease keeps a lock from being released after the LeaseNeverEnds fault has given it an infinite lease. If
-// the lock were released in time, the checker could not tell that the lease would never have expired.
-//
-// If node n's oldest uncommitted request is such a release, maybeIgnoreRelease discards the request and returns true.
+// maybeIgnoreRelease discards node n's oldest uncommitted request if it would release a lock with an infinite lease.
+// Releasing the lock would hide the LeaseNeverEnds fault from the checker. The result reports whether the request was
+// discarded.
 func (s *servers) maybeIgnoreRelease(n int16) (ignored bool) {
 	p := &s.server.Nodes[n].Proposals[0]
 	if p.Op != wire.OpRelease || p.Key == server.NoKey { // A release with NoKey is a leader check.
@@ -201,9 +199,9 @@ func (s *servers) maybeGrantAsOldLeader(n int16) (granted bool) {
 	return true
 }
 
-// maybeExecuteUnfinished implements the UnfinishedExecuted fault. Connection c has ended in the middle of a request,
-// and the leader may execute the request anyway, violating the "a-line" assumption. The fault applies only if exactly
-// one byte is missing and the completed request names one of the workload's keys.
+// maybeExecuteUnfinished implements the UnfinishedExecuted fault, in which the leader executes a partial request after
+// connection c ends. This violates the "a-line" assumption. The request must be exactly one byte short and must be for
+// one of the workload's keys.
 func (s *servers) maybeExecuteUnfinished(c int32, partial []byte) {
 	session := &s.server.Sessions[c]
 	if !s.enabled(fault.UnfinishedExecuted) || !s.server.Nodes[session.Node].Leads {

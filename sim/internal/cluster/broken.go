@@ -58,8 +58,8 @@ var failureModes = [...]struct {
 // frozen reports whether b is one of the three frozen modes.
 func (b failureMode) frozen() bool { return failureModes[b].fault == fault.SilentNode }
 
-// breakFollowers makes randomly chosen followers fail permanently. It is called at the start of a run, after the first
-// leader is chosen. ServerParams.BrokenNodes specifies the number of followers.
+// breakFollowers picks ServerParams.BrokenNodes followers at random and makes them fail permanently. It is called at
+// the start of a run, after the first leader is chosen.
 func (s *servers) breakFollowers() {
 	isWorkingFollower := func(n int) bool { return int16(n) != s.server.Leader && s.broken[n] == notBroken }
 	for range s.p.Server.BrokenNodes {
@@ -117,9 +117,8 @@ func (s *servers) breakNode(n int16, b failureMode) {
 	}
 }
 
-// drawFailureMode picks a random failure mode for a node that is about to break, or returns notBroken if every mode is
-// disabled. If another node is already broken, its mode is reused half the time to simulate failures with a common
-// cause.
+// drawFailureMode returns a random failure mode, or notBroken if every mode is disabled. If a node is already broken,
+// we reuse its mode half the time to simulate failures with a common cause.
 func (s *servers) drawFailureMode() failureMode {
 	earlier := slices.Max(s.broken[:]) // notBroken is the lowest value, so Max finds a broken node's mode, if any.
 	if earlier != notBroken && s.choose("server.common-cause", 2) == 1 {
@@ -142,9 +141,8 @@ func (s *servers) drawFailureMode() failureMode {
 	return failureMode(b)
 }
 
-// noteBrokenNode is called when a client dials connection c. If the target node is broken, its fault event is emitted
-// again, so that an excerpt from a long trace still shows why the connection failed. The event does not count as a new
-// fault.
+// noteBrokenNode repeats a broken node's fault event when a client dials that node on connection c. This way, even an
+// excerpt from a long trace shows why the connection failed. The event does not count as a new fault.
 func (s *servers) noteBrokenNode(c int32) {
 	at := s.atConn(c)
 	if b := s.broken[at.node]; b != notBroken {
@@ -153,9 +151,9 @@ func (s *servers) noteBrokenNode(c int32) {
 	}
 }
 
-// chooseRedirectTargets decides where nodes in the "misleading" failure mode redirect their clients. It is called when
-// node n breaks. A misleading node starts out with a random target. If another node breaks later, the two are pointed
-// at each other, creating a redirect loop when both are misleading.
+// chooseRedirectTargets updates the redirect targets after node n breaks. A node in the "misleading" failure mode
+// initially redirects clients to a random node. When a second node breaks, we point the two broken nodes at each other.
+// If both are misleading, this creates a redirect loop.
 func (s *servers) chooseRedirectTargets(n int16) {
 	if s.broken[n] == misleading {
 		s.server.Nodes[n].KnownLeader = int16(s.choose("server.misled-to", s.p.Nodes))

@@ -13,8 +13,8 @@ import (
 
 // byzantine makes nodes misbehave by sending forged, malformed and unsolicited replies.
 //
-// A client cannot always distinguish a forged reply from a genuine one and must not be blamed for believing it. The
-// checkers are therefore notified before a node sends a well-formed reply with a false token or owner; see taint.
+// A client cannot always detect a forged reply and must not be blamed for believing one. We therefore notify the
+// checkers before sending a well-formed reply with a false token or owner; see taint.
 type byzantine struct {
 	component `state:"own"`
 	servers   *servers `state:"own"`
@@ -127,8 +127,8 @@ func (b *byzantine) tamper03() {
 	b.apply(tamperings[:], b.chooseTampering())
 }
 
-// apply tampers with the reply as described by all[i]. If that entry is unsuitable for this reply, the entry's fallback
-// is used instead. The reply is sent unchanged if i is -1 or the selected fault is disabled.
+// apply tampers with the reply using all[i], or its fallback if all[i] is not applicable. If i is -1 or the selected
+// fault is disabled, apply sends the reply unchanged.
 func (b *byzantine) apply(all []tampering, i int) {
 	if i < 0 {
 		b.writeHonest()
@@ -191,9 +191,8 @@ func (e *env) forgesOwners() bool {
 	return e.enabled(fault.Tamper) || e.enabled(fault.ByzantineAfterDigest) || e.enabled(fault.Unsolicited)
 }
 
-// taint tells the checkers that the tokens and owners in the given frames are involved in a forgery, so that the client
-// is not blamed for being misled. It emits a ReplyForged event for each frame and ensures that the server will not
-// grant the same tokens later.
+// taint emits a ReplyForged event for each frame, so that the checkers don't blame the client for being misled about
+// the frame's token or owner. It also keeps the server from granting those tokens later.
 func (b *byzantine) taint(frames ...*wire.Message) {
 	for _, m := range frames {
 		b.skipToken(m.Token)
@@ -203,8 +202,8 @@ func (b *byzantine) taint(frames ...*wire.Message) {
 	}
 }
 
-// write sends the given bytes on b.conn, unless the node's end is closed. Callers should build the slice by appending
-// to b.out, because write saves it there for reuse.
+// write sends bytes on b.conn, unless the node has closed the connection. To reuse memory, callers should build the
+// argument by appending to b.out.
 func (b *byzantine) write(out []byte) {
 	b.out = out[:0]
 	if b.servers.server.Sessions[b.conn].Open {
@@ -218,23 +217,22 @@ func (b *byzantine) writeHonest() { b.write(append(b.out, b.frame...)) }
 // writeBeforeHonest is like write but appends the honest reply to the given bytes.
 func (b *byzantine) writeBeforeHonest(out []byte) { b.write(append(out, b.frame...)) }
 
-// writeForged sends b.forged instead of the honest reply. Both replies are reported to the checkers, because the client
-// must not be blamed for believing the forgery or for missing the real reply.
+// writeForged sends b.forged instead of the honest reply. It reports both replies to the checkers, so that the client
+// is not blamed for believing the forgery or missing the real reply.
 func (b *byzantine) writeForged() {
 	b.taint(&b.honest, &b.forged)
 	b.write(b.servers.server.Append(b.out, &b.forged))
 }
 
-// writeForgedBeforeHonest sends b.forged followed by the honest reply. Both replies are reported to the checkers,
-// because a client that believes the forgery may ignore the real reply.
+// writeForgedBeforeHonest sends b.forged followed by the honest reply. It reports both replies to the checkers, because
+// a client that believes the forgery may ignore the real reply.
 func (b *byzantine) writeForgedBeforeHonest() {
 	b.taint(&b.honest, &b.forged)
 	b.writeBeforeHonest(b.servers.server.Append(b.out, &b.forged))
 }
 
-// repeat sends the honest reply twice. Most duplicates tell the client nothing false, so they are not reported as
-// forgeries. A "released" reply is the exception. If the client releases the same token again, it could take the
-// duplicate as the reply and wrongly conclude that the second release freed the lock.
+// repeat sends the honest reply twice. Most duplicates cannot mislead the client, so we don't report them as forgeries.
+// The exception is a duplicate "released" reply, which could make a second release of the same token appear to succeed.
 func (b *byzantine) repeat() {
 	if b.honest.Op == wire.OpReleased {
 		b.taint(&b.honest)

@@ -7,14 +7,13 @@ import (
 	"ticketing/model/wire04"
 )
 
-// This file implements Byzantine replies for wire 0.4. During tampering, b.frame holds the bytes a correct node would
-// send, b.honest is their parsed form, and b.forged starts as a copy of b.honest. Output is built by appending to the
-// empty buffer b.out.
+// This file implements Byzantine replies for wire 0.4. During tampering, b.frame and b.honest hold the correct reply in
+// encoded and parsed form, and b.forged starts as a copy of b.honest. We build the output by appending to the empty
+// buffer b.out.
 //
-// If a correct client might believe a forged frame, the frame must be reported to the checkers (see taint) so that the
-// client is not blamed. Most frames in this file need not be reported, because they are invalid or match no request. To
-// ensure that they never match, made-up request IDs are always far from the IDs in use. A nearby ID could accidentally
-// match the client's next request and become a believable but unreported forgery.
+// We must tell the checkers about any forgery that a correct client might believe (see taint). Most frames in this file
+// fool no one, because they are invalid or match no request. When we make up a request ID, we choose one far from the
+// IDs in use, so that it cannot match the client's next request by accident.
 
 // tamperings04 lists the ways to tamper with a wire 0.4 reply. Replay files refer to entries by position, so the order
 // must not change.
@@ -99,8 +98,8 @@ func (b *byzantine) oversized04() {
 }
 
 // errorFirst04 precedes the reply with an error frame for the same request. The error code may be unknown or meant for
-// another kind of request. If the code is valid, the client will wrongly believe that its request was not executed, so
-// the forgery is reported to the checkers.
+// another kind of request. We report the forgery to the checkers, because a valid code would convince the client that
+// its request was not executed.
 func (b *byzantine) errorFirst04() {
 	code := oneOf(b, "byzantine.code", wire04.CodeBadKey, wire04.CodeBadLease, wire04.CodeBadToken,
 		wire04.CodeBadKeySet, wire03.CodeNoLeader, "unknown")

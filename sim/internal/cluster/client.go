@@ -161,9 +161,8 @@ func (cs *clients) step(c int) {
 	cs.leave()
 	cs.collect(c, err)
 
-	// This step may have produced orphans: grants that the client must release because no caller wants them. In the
-	// trace, an orphan should appear before the write that releases it, so report orphans just before the step's first
-	// I/O effect.
+	// Trace any new orphans (grants that no caller wants) just before the step's first I/O effect, so that each orphan
+	// appears before the write that releases it.
 	orphansDue := cs.log.trace != nil
 	for i := range effects {
 		if orphansDue && effects[i].Kind != adapter.Return {
@@ -217,8 +216,8 @@ func (cs *clients) begin(kind trace.Kind, c int) *trace.Event {
 // local returns the current time on client c's clock.
 func (cs *clients) local(c int) clock.Time { return cs.all[c].clock.Local(cs.queue.Now()) }
 
-// armTimer schedules client c to be woken when its local clock reaches the time it requested. The wakeup may be late by
-// up to Params.TimerLag.
+// armTimer schedules client c's next wakeup, converting the requested time from the client's local clock. The wakeup
+// may be late by up to Params.TimerLag.
 func (cs *clients) armTimer(c int) {
 	cl := &cs.all[c]
 	if cl.wake == clock.Never {
@@ -337,8 +336,8 @@ func (cs *clients) encode(e *encoder) {
 		e.Dst = c.clock.AppendState(e.now, e.Dst)
 		e.Dst = cs.appendProcess(i, e.Dst)
 
-		// If its clock jumps backward, a client may treat time as frozen until the clock catches up. This delays the
-		// client's timers by an amount that its own encoding does not show, so also encode how far behind the clock is.
+		// Encode how far behind the clock is. After a backward jump, a client may freeze its timers until the clock
+		// catches up, and the client's encoded state does not include this delay.
 		behind := max(0, c.highestReading-cs.local(i))
 		e.Uint(uint64(behind), uint64(cs.incarnations[i]))
 		if cs.forgesOwners() {

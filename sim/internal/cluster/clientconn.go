@@ -28,12 +28,12 @@ type clientConn struct {
 	writing bool // a write is in flight
 	ending  bool `state:"scratch"` // the client is about to be told that the connection has ended
 
-	// data is the client's own buffer for the write in progress. It is kept so that endWrite can verify that the client
-	// did not modify it. In a cloned cluster, data is nil.
+	// data is the client's own buffer for the write in progress. endWrite checks that the client did not modify it. In
+	// a cloned cluster, data is nil.
 	data []byte `state:"own"`
 
-	// outgoing buffers bytes for parsing, because a request can span writes and the network may accept only part of a
-	// write. It holds any partial request left by earlier writes, followed by a copy of the in-flight write.
+	// outgoing holds any partial request left by earlier writes, followed by a copy of the write in progress. The
+	// parser needs this buffer because a request can span writes, and the network may accept only part of a write.
 	outgoing       []byte
 	carried        int    // how many bytes of outgoing are from earlier writes
 	outgoingOffset uint64 // position of outgoing in the client's byte stream
@@ -371,9 +371,8 @@ const poison = 0xdb
 // buffer is overwritten after each step, to catch clients that keep a reference to it.
 func (c *Cluster) KeepReads(keep bool) { c.clients.keepReads = keep }
 
-// received delivers incoming bytes to client c, passing a copy to protect the network's buffers. The client must not
-// modify or retain the copy. To enforce this, the copy is checked for changes after the step and then overwritten with
-// garbage.
+// received delivers a copy of the incoming bytes to client c, which must not modify or retain it. To enforce this, we
+// check the copy for changes after the step and then overwrite it with garbage. Copying protects the network's buffers.
 func (cs *clients) received(c int, k *clientConn, offset uint64, data []byte, last bool) {
 	cs.readReplies(c, k, offset, data)
 

@@ -39,8 +39,8 @@ func New(a *adapter.Adapter) *Cluster {
 	c := &Cluster{}
 	e := &c.env
 
-	// Each component makes its random choices from the stream assigned here. The nemesis and byzantine components share
-	// the server's stream. The clients component chooses clock offsets and drift, so it uses the clock stream.
+	// Assign each component a random stream. c.nemesis and c.byzantine share the server's stream. c.clients uses the
+	// clock stream because it chooses clock offsets and drift.
 	c.servers = servers{
 		component: e.withStream(choice.Server),
 		net:       &c.net,

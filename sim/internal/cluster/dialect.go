@@ -14,9 +14,8 @@ type dialect struct {
 	// offset 0 is the handshake digest, and all later frames are requests.
 	parseRequest func(offset uint64, data []byte, m *wire.Message) (int, error)
 
-	// parseReply is like parseRequest but parses the bytes sent by a node, where the first frame is the handshake
-	// challenge. Wire 0.4 replies carry no key, owner or address, so parseReply fills these in to make both formats
-	// look alike.
+	// parseReply is like parseRequest but parses a node's byte stream, which starts with the handshake challenge. Wire
+	// 0.4 replies carry no key, owner or address, so parseReply fills in those fields to match wire 0.3.
 	parseReply func(e *env, at framePosition, data []byte, m *wire.Message) (int, error)
 
 	// digest returns the correct response to a challenge. The shorter wire 0.4 digest is padded with zeros.

@@ -54,8 +54,9 @@
 // owner or token. On wire 0.4, a reply echoes only a request ID. The trace translates request IDs into keys and owners,
 // so observers work with either format.
 //
-// On wire 0.4, a cluster has 1, 3 or 5 nodes, and a wait of 0 is a try-lock. Nodes reply I (indeterminate) to lost
-// requests and also to some committed ones. Callers never request a key set (several locks in one request).
+// On wire 0.4, a cluster has 1, 3 or 5 nodes, and a wait of 0 is a try-lock. A node replies I (indeterminate) when it
+// loses a request, and sometimes even after committing one. Callers never request a key set (several locks in one
+// request).
 //
 // # What is not simulated
 //
@@ -103,9 +104,9 @@
 //   - Events are built in one shared variable. A method such as begin or beginOn initializes and returns the event, and
 //     emit or inject sends it to the observers.
 //   - A caller's round consists of an acquire and the releases of the resulting grant. Each of these calls is a part of
-//     the round. A call is open (pending) until it returns. A release joins another release if it starts while the
-//     first is open.
-//   - The recovery phase ends most runs. Every client must acquire a free lock and then serve ordinary calls; see
+//     the round. A call is open (pending) until it returns. If two releases overlap, the later one joins the earlier
+//     one.
+//   - Most runs end with a recovery phase. Every client must acquire a free lock and then serve ordinary calls; see
 //     recovery.go for the stages.
 //   - In an idle period, all callers stop long enough for the clients to be checked for leaks.
 //   - An incarnation is the lifetime of one client process, from start to crash. The cluster calls enter before running

@@ -97,10 +97,9 @@ func (c component) chooseWhere(name string, n int, eligible func(i int) bool) in
 
 // arm schedules an event queue slot to fire after a random delay within the given window.
 //
-// Passing the whole window to the queue would make long delays rare. At every step, the queue picks at random among the
-// slots that are eligible to fire, so in a busy cluster a slot with a window of 0 to 10 s would fire almost
-// immediately. To spread the delays evenly, arm divides the window into equal parts and passes the queue just one of
-// them.
+// To spread delays evenly, arm divides the window into equal parts and passes just one part to the queue. Otherwise
+// long delays would be rare, because the queue may fire any eligible slot at each step. In a busy cluster, a slot with
+// a window of 0 to 10 s would fire almost immediately.
 //
 // During model checking the window is not divided, so that every ordering it allows is explored.
 func (c component) arm(slot int, in Window) {

@@ -73,11 +73,10 @@ func (c component) drawOutcomeAt(rate uint16, src choice.Source, f fault.Fault, 
 func (c component) draws(f fault.Fault) bool { return c.drawOutcome(c.src, f, 1) > 0 }
 
 // inject records that fault f occurred, but does not simulate its effect. It counts the fault, decrements the fault's
-// budget, and emits the current event with its Fault field set. The caller must already have started that event, whose
-// kind can be FaultInjected or something more specific, such as NodeCrashed.
+// budget, and emits the current event with its Fault field set. The caller must first begin a FaultInjected event or a
+// more specific one, such as NodeCrashed.
 //
-// If f is fault.None, inject just emits the event, which is convenient for events that only sometimes result from a
-// fault.
+// If f is fault.None, inject just emits the event. This is convenient for events that are not always caused by a fault.
 func (e *env) inject(f fault.Fault) {
 	if f != fault.None {
 		e.probes.Hit(f.Probe())

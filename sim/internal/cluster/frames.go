@@ -19,11 +19,11 @@ import (
 // starts, and FrameSent or FrameUnsent when it ends.
 //
 // If the network accepts only part of a request, the request still counts as sent. When the client writes the
-// remainder, the parser sees the same request a second time. To recognize it and avoid duplicate events, a copy is kept
-// in clientConn.cutRequest.
+// remainder, the parser sees the same request again. We remember the request in clientConn.cutRequest to avoid
+// reporting it twice.
 
-// emitFramesWritten is called when client c starts a write. It emits FrameWritten for each request that ends in this
-// write. If the write stops in the middle of a request, the incomplete request is returned.
+// emitFramesWritten emits FrameWritten for each request that ends in the write that client c is starting. It returns
+// the trailing partial request, if any.
 func (cs *clients) emitFramesWritten(c int, k *clientConn) (incomplete []byte) {
 	at := k.alreadyReported()
 	for at < len(k.outgoing) {
@@ -42,9 +42,11 @@ func (cs *clients) emitFramesWritten(c int, k *clientConn) (incomplete []byte) {
 	return k.outgoing[at:]
 }
 
-// emitFramesSent is called when a write ends and the network has accepted k.outgoing[:accepted]. For each request in
-// the write, it emits FrameSent if at least one byte was accepted, and FrameUnsent otherwise. It saves any partially
-// accepted request in k.cutRequest and returns the total length of the fully accepted requests.
+// emitFramesSent emits an event for each request in a finished write: FrameSent if the network accepted any part of the
+// request, and FrameUnsent otherwise. The accepted bytes are k.outgoing[:accepted].
+//
+// emitFramesSent saves any partially accepted request in k.cutRequest and returns the total length of the fully
+// accepted requests.
 func (cs *clients) emitFramesSent(c int, k *clientConn, accepted int) (whole int) {
 	at := k.alreadyReported()
 	if at <= accepted {
@@ -236,8 +238,8 @@ func (e *env) endsInsideFrame(r replyStream) bool {
 }
 
 // readReplies records that client c has received data. It emits BytesReceived, followed by ReplyRead for each frame
-// that is now complete. Once the client has closed the connection or read a fatal frame, it must ignore further bytes,
-// so those bytes are not parsed.
+// that is now complete. We stop parsing once the client closes the connection or reads a fatal frame, because the
+// client must ignore any further bytes.
 func (cs *clients) readReplies(c int, k *clientConn, offset uint64, data []byte) {
 	r := replyStream{data: cs.replies[:0], framePosition: framePosition{cs.dialers[k.conn], k.replyOffset}}
 	if !k.closed && !k.final {
@@ -299,9 +301,9 @@ func (e *env) describeReply(event *trace.Event, r *replyStream) {
 
 // traceReplies emits ReplyWritten for each frame a node writes on connection c. Tracing must be enabled.
 //
-// If a fault forged or altered this write, the events also carry the raw bytes in Data, so that a report can show
-// exactly what was sent. This is unnecessary for keep-alives, which never vary, and for malformed frames, whose bytes
-// are already in the Word field.
+// If a fault forged or altered this write, we store the raw bytes in each event's Data field, so that a report can show
+// exactly what was sent. The exceptions are keep-alives, which never vary, and malformed frames, whose bytes are
+// already in Word.
 func (s *servers) traceReplies(c int32, data []byte) {
 	altered := s.log.alteredStep == s.log.step
 	s.log.alteredStep = 0 // A fault alters at most one write.

@@ -56,19 +56,17 @@ func (r *idleState) isDue() bool {
 
 // isDueBeforeClose reports whether to take one last idle period to check for leaks before closing a client.
 //
-// Each idle period yields one goroutine count. The leak detector ignores the first count and the largest increase, so a
-// final count is useful only if there were at least two before it. In that case even a single new dial or acquire is
-// worth checking, because anything it leaked adds to the growth already seen.
+// The leak detector samples the goroutine count once per idle period. It needs at least three samples, because it
+// ignores the first sample and the largest increase. If we already have two, even one new dial or acquire justifies a
+// final sample, since any leak adds to the growth seen so far.
 func (r *idleState) isDueBeforeClose() bool { return r.count >= 2 && r.total != r.baseline }
 
 // idleLength returns how long an idle period must last for all earlier calls and leases to expire, even if a client's
 // clock runs at half speed.
 func (w *workload) idleLength() clock.Time { return max(idleMin, 2*(w.idle.longest+w.p.Overrun())) }
 
-// postponeForIdle keeps a caller from acquiring a lock or closing its client during an idle period. If the caller must
-// wait, postponeForIdle reschedules it for the expected end of the period and returns true.
-//
-// postponeForIdle is also responsible for starting idle periods and for ending them once they have lasted long enough.
+// postponeForIdle delays caller v's next acquire or Close until the current idle period is expected to end. It returns
+// false if v need not wait. It also starts and ends idle periods as they come due.
 func (w *workload) postponeForIdle(v *caller) (postponed bool) {
 	r := &w.idle
 	if !r.begun {

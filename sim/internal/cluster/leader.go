@@ -91,8 +91,8 @@ func (s *servers) sendNotices(n, leader int16) {
 	}
 }
 
-// unknownAddr is an address that no client is configured to use. It is an IP address rather than a host name so that,
-// if a client wrongly dials it, the attempt needs no DNS lookup and shows up in the trace.
+// unknownAddr is an address that no client is configured to use. We use an IP address so that a stray dial shows up in
+// the trace without needing a DNS lookup.
 const unknownAddr = "127.0.0.1:5224"
 
 // announceUnknownLeader is like sendNotices but names unknownAddr as the leader.

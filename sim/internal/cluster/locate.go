@@ -12,8 +12,8 @@ import (
 // Distances are fragile. If a change to the client adds a point, the same draws preempt somewhere else and the race
 // stops reproducing, even though the bug is still there.
 //
-// Code locations survive most such changes, so a Locator converts between the two forms. It can record where each
-// preemption happened, and it can preempt a later run at the same locations. In both cases it records ordinary
+// Code locations survive most such changes, so a Locator converts between distances and locations. It can record where
+// each preemption happened, and it can preempt a later run at the same locations. In both cases it records ordinary
 // distances, so the run can be replayed and shrunk without a Locator.
 
 // A Preemption records the code location at which a guest (a Go client running as WebAssembly) was preempted.
@@ -22,8 +22,8 @@ type Preemption struct {
 	Sync   bool // see [adapter.Distance]
 	adapter.PreemptionPoint
 
-	// Passed is the number of times execution passed this location before being preempted there, counting from when the
-	// preemption was scheduled. PassedAnyCaller is similar but includes visits from any calling function.
+	// Passed counts how many times the client passed this location while the preemption was pending. PassedAnyCaller is
+	// like Passed but ignores the calling function when comparing locations.
 	Passed, PassedAnyCaller int
 }
 
@@ -33,13 +33,13 @@ type Locator struct {
 	// Recorder wraps the underlying source. Its recorded Draws reproduce the run without a Locator.
 	choice.Recorder
 
-	// Follow lists preemptions from an earlier run, in order, to be repeated at the same code locations. They replace
-	// the randomly drawn preemptions whose Number is less than Followed. If a number in that range is not listed, its
-	// preemption never happened in the earlier run and is skipped in this run too.
+	// Follow lists preemptions from an earlier run, in order. The Locator repeats them at the same code locations,
+	// overriding the random preemptions numbered 0 through Followed-1. It skips any that are missing from Follow,
+	// because they never happened in the earlier run.
 	Follow   []Preemption
 	Followed int
-	// Aim, if non-nil, is a code location at which to preempt the client in every step that reaches it. It replaces
-	// random preemption once the part of the run covered by Follow is over.
+	// Aim, if non-nil, replaces random preemption with a fixed code location. The client is preempted in every step
+	// that reaches the location. Aim takes effect after the Locator finishes replaying Follow.
 	Aim *Preemption
 	// AnyCaller ignores the calling function when matching locations, in case it was renamed or split up.
 	AnyCaller bool

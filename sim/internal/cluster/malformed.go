@@ -9,8 +9,8 @@ import (
 )
 
 // This file implements Byzantine replies for wire 0.3 that test how a client handles malformed frames, errors and bad
-// leader addresses. During tampering, b.frame holds the bytes a correct node would send, b.honest is their parsed form,
-// and b.forged starts as a copy of b.honest. Output is built by appending to the empty buffer b.out.
+// leader addresses. During tampering, b.frame and b.honest hold the correct reply in encoded and parsed form, and
+// b.forged starts as a copy of b.honest. We build the output by appending to the empty buffer b.out.
 
 // lineFeed terminates a wire 0.3 frame. It can also appear in a binary field, where a naive parser mistakes it for the
 // terminator.
@@ -28,14 +28,13 @@ func appendKeepAlive(dst []byte) []byte {
 	return wire03.Append(dst, &wire.Message{Op: wire.OpKeepAlive})
 }
 
-// taintAndComplete ensures that corrupted bytes cannot mislead the client without the checkers knowing. It returns the
-// bytes to send and overwrites b.forged.
+// taintAndComplete prepares corrupted output for sending and returns the result. It overwrites b.forged.
 //
-// Corrupted bytes may still parse as replies that a correct client would believe. Each such reply is reported to the
-// checkers, along with the honest reply, so that the client is not blamed.
+// The output may still contain replies that a correct client would believe. We report them and the honest reply to the
+// checkers, so that the client is not blamed.
 //
-// If the bytes end mid-frame, the node's next write could complete the frame and create an unreported forgery. To
-// prevent this, keep-alives are appended until the frame is either complete or invalid.
+// If the output ends mid-frame, we append keep-alives until the frame is complete or invalid. Otherwise the node's next
+// write could complete the frame and create an unreported forgery.
 func (b *byzantine) taintAndComplete(out []byte) []byte {
 	for at := 0; at < len(out); {
 		n, err := wire03.ParseReply(out[at:], &b.forged)

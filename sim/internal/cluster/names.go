@@ -30,8 +30,8 @@ var LoopbackNames = &Names{
 	Secret: strings.Repeat(Secret, 3),
 }
 
-// useNames sets the run's addresses and secret. Address i belongs to node i % Params.Nodes. Each node gets one address,
-// or an equal share of n.Addrs if Params.Aliases is set.
+// useNames sets the run's addresses and secret. Each node normally gets one address. If Params.Aliases is set, n.Addrs
+// is divided evenly among the nodes. Address i belongs to node i % Params.Nodes.
 func (e *env) useNames(n *Names) {
 	known := e.p.Nodes
 	if e.p.Aliases {

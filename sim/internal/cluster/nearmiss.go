@@ -85,8 +85,8 @@ func (b *byzantine) appendNear(dst, word []byte) []byte {
 // could release the forged grant, be told "not found", and later see the same token granted. That would violate the
 // assumption that "not found" is final (a-final).
 //
-// Advancing to a very large token risks overflowing the counter, and the run is unlikely to reach such a token anyway.
-// In that case the counter advances only if it is already close to the token and there is enough headroom left.
+// We usually ignore very large tokens, because the run is unlikely to reach them and advancing that far risks overflow.
+// The exception is a token that is just ahead of the counter and safely below the maximum.
 func (b *byzantine) skipToken(token uint64) {
 	const (
 		veryHigh = 1 << 62

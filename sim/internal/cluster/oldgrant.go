@@ -9,9 +9,9 @@ import (
 // pending request, and some clients automatically release such grants. Releasing this one would be a bug, because a
 // second caller could then acquire a lock that is still in use.
 //
-// The duplicate is sent right after a new grant on connection c. A client may remember only a limited number of held
-// locks, so this is when it is most likely to have forgotten one. The duplicate contains nothing false, so it is not
-// reported as a forgery, and all of the client's guarantees still apply.
+// We send the duplicate right after a new grant on connection c, because the new grant may have evicted an older one
+// from the client's table of held locks. The duplicate contains nothing false, so we don't report it as a forgery. All
+// of the client's guarantees still apply.
 func (b *byzantine) maybeRepeatOldGrant(c int32) {
 	s := b.servers
 	if s.rate(fault.ByzantineOldGrant) == 0 || !s.server.Sessions[c].Open {

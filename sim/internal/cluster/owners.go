@@ -16,9 +16,8 @@ type ownerEntry struct {
 	op     trace.OpID // the most recent acquire to use this owner
 }
 
-// lookUp returns the entry for an owner ID. If no request has used the ID yet, it is assumed to belong to the given
-// client. This matters when a forged reply guesses an ID that the client is about to use: the trace must attribute the
-// ID to the same client in both the reply and the later request.
+// lookUp returns the entry for an owner ID, attributing unknown IDs to the given client. A forged reply can guess an ID
+// that the client is about to use, and the trace must show the same client for the reply and the later request.
 func (t ownerTable) lookUp(owner uint64, client int16) ownerEntry {
 	if entry, written := t[owner]; written {
 		return entry

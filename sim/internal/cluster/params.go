@@ -9,8 +9,8 @@ import (
 	"ticketing/sim/engine/server"
 )
 
-// maxCallers is the maximum number of callers per client. Like the size limits in package trace, it keeps tables small
-// and ensures that indices fit in the fields of an event. Reset enforces all of these limits.
+// maxCallers is the maximum number of callers per client, enforced by Reset. Like the size limits in package trace, it
+// keeps tables small and ensures that indices fit in an event's fields.
 const maxCallers = 2048
 
 // A Window is the inclusive range from which a delay is drawn.

@@ -19,12 +19,12 @@ import (
 // Distance and Preempted are callbacks from client code into the simulator. They therefore call [env.leave] on entry
 // and [env.enter] on return, the reverse of the usual order.
 
-// distanceBounds lists limits on how many preemption points a client passes before it is preempted. The preempter picks
-// a random entry and then a random count from 1 to that limit.
+// distanceBounds lists upper bounds for the preemption distance. The preempter picks a random bound and then a random
+// distance from 1 to that bound.
 //
-// Most entries count only synchronization operations. A step contains few of these, and nearly any race can be exposed
-// by preempting at the right one. The remaining entries count other points, mostly function calls. Their limits vary
-// widely because some clients call many small functions for parsing or logging.
+// Most entries count only sync points. A step has few sync points, and preempting at the right one exposes nearly any
+// race. The remaining entries count other points, mostly function calls. These bounds vary widely because some clients
+// call many small functions for parsing or logging.
 var distanceBounds = [...]adapter.Distance{
 	{Points: 2, Sync: true}, {Points: 4, Sync: true}, {Points: 4, Sync: true}, {Points: 8, Sync: true},
 	{Points: 8, Sync: true}, {Points: 32, Sync: true}, {Points: 16}, {Points: 64}, {Points: 1024},
@@ -82,9 +82,9 @@ func (p preempter) Passes(point adapter.PreemptionPoint) bool {
 	return ok && l.passes(point)
 }
 
-// Preempted records that a goroutine was preempted at the point chosen by Distance. The arguments give the function
-// that the goroutine was about to call and the length of the pause on the client's clock. A pause of 0 means that the
-// goroutine only yields.
+// Preempted records that a goroutine was preempted at the point chosen by Distance. The where argument names the
+// function that the goroutine was about to call. The pause is measured on the client's clock, and is 0 if the goroutine
+// only yields.
 func (p preempter) Preempted(where string, pause trace.Time) {
 	p.leave()
 	if l, ok := p.src.(*Locator); ok {
@@ -113,9 +113,9 @@ func (p preempter) maybeHurryCaller(pause trace.Time) {
 		return
 	}
 
-	// By the time Close runs, most callers have finished and cannot race with it, so let a finished caller make one
-	// extra acquire. Allow only one at a time to avoid a chain reaction: the extra acquire can itself be preempted
-	// several times, and each preemption could start another acquire.
+	// Let a finished caller make one extra acquire during shutdown, when few callers are left to race with Close. Allow
+	// only one such acquire at a time to avoid a chain reaction: it can be preempted several times, and each preemption
+	// could start another acquire.
 	callers := w.all[p.client*w.perClient:][:w.perClient]
 	acquires := func(v caller) bool { return v.state == acquiring || v.state == acquiringLate }
 	mayAcquireLate := p.isShuttingDown() && !slices.ContainsFunc(callers, acquires)
@@ -142,8 +142,8 @@ func (p preempter) maybeHurryCaller(pause trace.Time) {
 }
 
 // maybeCancelAtGrant may cancel an acquire just as its grant arrives. It is called when one of client c's goroutines or
-// threads is preempted. At any other time, the client finishes handling one input before it gets the next, so the
-// cancellation and the grant could not race.
+// threads is preempted. Only then can a cancellation race with a grant, because the client otherwise handles one input
+// at a time.
 func (cs *clients) maybeCancelAtGrant(c int, pause trace.Time) {
 	w := cs.workload
 	if w.rate(fault.CancelAtGrant) == 0 {
@@ -153,9 +153,9 @@ func (cs *clients) maybeCancelAtGrant(c int, pause trace.Time) {
 		if v.state != acquiring {
 			return false
 		}
-		// Look for an acquire that the server has already granted. That is not enough for clients that run as real
-		// processes, because they are preempted only while sending, before the server has seen the request. For those
-		// clients, also accept an acquire of a free lock, which is about to be granted.
+		// Look for an acquire that the server has already granted. If the client is a real process, also accept an
+		// acquire of a free lock, which is about to be granted. Real processes are preempted only while sending, before
+		// the server sees the request.
 		lock := &cs.servers.server.Locks[v.key]
 		if !lock.Held {
 			return cs.p.Traits.Sockets

@@ -73,8 +73,8 @@ func (cs *clients) hitDialProbe(c int) {
 	cs.hitIf(cs.connsAfter(c, 0) >= 2, probeDial)
 }
 
-// hitClosedConnProbe is called when a network event arrives on a connection that the client has closed. If the client
-// already has a newer connection, the coverage probe for that kind of event is incremented.
+// hitClosedConnProbe counts network events that arrive on the closed connection k while client c has a newer
+// connection. Each kind of event has its own probe.
 func (cs *clients) hitClosedConnProbe(c int, k *clientConn, kind network.EventKind) {
 	cs.hitIf(cs.connsAfter(c, k.id) > 0, overlapProbes[kind])
 }
@@ -91,8 +91,8 @@ func (cs *clients) connsAfter(c int, id trace.ConnID) int {
 	return n
 }
 
-// hitGrantProbes is called when a caller receives a grant. It increments probeLeaseEnd if one of the client's earlier
-// leases expires at the same instant. It also saves the new lease's expiry time for future comparisons.
+// hitGrantProbes hits probeLeaseEnd if v receives its grant just as one of the client's earlier leases expires. It also
+// records when the new lease expires.
 func (w *workload) hitGrantProbes(v *caller) {
 	now := w.clients.local(v.client)
 	for k := range w.perClient {
@@ -103,9 +103,9 @@ func (w *workload) hitGrantProbes(v *caller) {
 	v.until = now + clock.Time(v.lease)*clock.Millisecond
 }
 
-// pickSharedGrant looks for a grant that was given to two of client c's callers, so that a Byzantine node can send it
-// yet again. It returns one of the two callers, or nil if there is no such grant. If either caller has since given up
-// the lock, probeSharedToken is incremented.
+// pickSharedGrant picks a grant for a Byzantine node to resend. It looks for two of client c's callers that received
+// the same grant and returns one of them, or nil if there is no such pair. It hits probeSharedToken if either caller no
+// longer holds the lock.
 func (w *workload) pickSharedGrant(c int) *caller {
 	for k := range w.perClient {
 		for other := range k {
@@ -163,9 +163,9 @@ func (cs *clients) hitSplitProbes(r replyStream) {
 		return
 	}
 
-	// A line feed ends a frame unless it is part of the binary header. This frame is incomplete, so if its last byte is
-	// a line feed, that byte is in the header. To detect any other split within the header, append a line feed and
-	// check whether the frame is still incomplete.
+	// Check whether the read ended inside the binary header, the only part of a frame where a line feed is not a
+	// terminator. This frame is incomplete, so a trailing line feed must be in the header. Likewise, we are in the
+	// header if appending a line feed leaves the frame incomplete.
 	cs.hitIf(r.data[len(r.data)-1] == lineFeed, probeSplitAtLF)
 	r.data = append(r.data, lineFeed)
 	cs.hitIf(cs.endsInsideFrame(r), probeSplitHeader)

@@ -12,9 +12,9 @@ import (
 // mode of TigerBeetle's simulator, and it starts once all other work is done. Every open client must first acquire a
 // free lock (the "recovers" guarantee) and then serve a short, ordinary workload.
 //
-// The regular checkers are enough to verify that workload. They waive most requirements while faults are affecting a
-// client, but enforce all of them when nothing goes wrong. A client may still run into leftover damage, such as a
-// connection that died unnoticed. In that case the usual exemptions apply and the phase continues.
+// The phase needs no checker of its own, because the regular checkers enforce every requirement once faults stop
+// affecting a client. A client may still run into leftover damage, such as a connection that died unnoticed. In that
+// case the usual exemptions apply and the phase continues.
 //
 // The phase is divided into stages, and each stage into turns. In each turn, every client makes one call or a batch of
 // concurrent calls. The next turn starts only when all clients are done, so that one client's load cannot starve
@@ -73,11 +73,11 @@ type clientRecovery struct {
 // inProgress reports whether the recovery phase has started but not yet ended.
 func (r *recovery) inProgress() bool { return r.stage != beforeRecovery && r.stage != afterRecovery }
 
-// allCallers returns the number of callers per client, including the extra callers that the recovery phase needs for
-// two purposes:
+// allCallers returns the number of callers per client, including spares for the recovery phase. We need spares for two
+// reasons:
 //
-//   - Up to keptMax callers stop early to save a grant for the phase, and each needs a replacement.
-//   - During the phase, one caller holds a lock while p.Crowd others wait for it.
+//   - Up to keptMax callers stop early and must be replaced; see keepForRecovery.
+//   - During recovery, one caller holds a lock while p.Crowd others wait for it.
 func (p *Params) allCallers() int {
 	if !p.Recovery {
 		return p.Callers
@@ -193,8 +193,8 @@ func (w *workload) findCaller(c int, match func(*caller) bool) *caller {
 	return nil
 }
 
-// advanceRecovery starts the recovery phase's next batch of calls once every open client has finished its earlier
-// calls. When no batches remain, it schedules the clients to be closed.
+// advanceRecovery starts the next turn of the recovery phase once every open client has finished its calls. After the
+// last turn, it schedules a Close for each open client.
 func (w *workload) advanceRecovery() {
 	r := &w.recovery
 	for c := range w.p.Clients {
@@ -322,8 +322,8 @@ func (w *workload) callInRecovery(v *caller) {
 }
 
 // holdInRecovery handles a lock granted during the recovery phase. It either schedules the release or keeps the lock
-// for a later stage. If mayRelease is false, the lock is abandoned instead, because the client has received the same
-// token before and cannot release it twice.
+// for a later stage. If mayRelease is false, the token is a duplicate that the client cannot release again, so we
+// abandon the lock.
 func (w *workload) holdInRecovery(v *caller, mayRelease bool) {
 	r := &w.recovery
 	r.clients[v.client].served = true
@@ -336,12 +336,12 @@ func (w *workload) holdInRecovery(v *caller, mayRelease bool) {
 	w.finish(v)
 }
 
-// maybeRepeatAttempt schedules one quick retry if the client immediately rejected an attempt to acquire its free lock
-// in the recovery phase. It reports whether a retry was scheduled.
+// maybeRepeatAttempt schedules one quick retry if the client immediately rejected an acquire in the gettingLock stage.
+// It reports whether it scheduled a retry.
 //
-// A disconnected client may reject a call and start dialing in the background. Regular attempts are far apart, so a
-// client that also closes idle connections would be disconnected again every time. The retry comes late enough for the
-// dial to complete, but before any of the client's timeouts can expire.
+// A disconnected client may reject a call and start dialing in the background. If it also closes idle connections, it
+// will be disconnected again by the next regular attempt. We therefore retry after the dial has had time to complete,
+// but before any of the client's timeouts can expire.
 func (w *workload) maybeRepeatAttempt(v *caller) (scheduled bool) {
 	r := &w.recovery
 	t := &r.clients[v.client]

@@ -7,9 +7,8 @@ import (
 	"ticketing/model/wire03"
 )
 
-// The protocol allows replies to arrive in any order. To test that clients cope, the faults in this file make a node
-// commit requests out of order or delay one reply while sending later ones. Unlike most faults, these also occur
-// between fault bursts.
+// The faults in this file reorder replies, as the protocol allows. A node may commit requests out of order, or delay
+// one reply while sending later ones. Unlike most faults, these also occur between fault bursts.
 
 // maybeReorder may swap node n's oldest uncommitted request with a later one, so that the later request is committed
 // and answered first.

@@ -27,8 +27,8 @@ var slowCommitTimes = [...]clock.Time{
 	8 * clock.Millisecond, 32 * clock.Millisecond, 128 * clock.Millisecond, 512 * clock.Millisecond,
 }
 
-// drawWorkTime returns the range of durations for node n's next commit. If no node is currently slow, it may first
-// inject the SlowNode fault.
+// drawWorkTime returns the range of durations for node n's next commit. It may inject the SlowNode fault if no node is
+// currently slow.
 func (s *servers) drawWorkTime(n int16) Window {
 	if s.healthy || s.queue.Now() >= s.slow.until {
 		s.slow = slowdown{}

@@ -77,10 +77,10 @@ func (c *Cluster) Guard(f func()) {
 // nonterminating. The longest terminating runs take about a hundred steps.
 const ScopeStepsMax = 2048
 
-// CheckLivelock fails a model checker run that has returned to an earlier state or taken ScopeStepsMax steps. It does
+// CheckLivelock records a failure if a model checker run revisits a state or reaches ScopeStepsMax steps. It does
 // nothing if the run has halted or the clients cannot encode their state.
 //
-// The seen map records the step at which each encoded state was reached. CheckLivelock adds the current state to it.
+// CheckLivelock adds the current state to seen, which maps encoded states to step numbers.
 func (c *Cluster) CheckLivelock(seen map[string]int64) {
 	if c.Halted() {
 		return
@@ -139,11 +139,12 @@ func (c *Cluster) AppendState(dst []byte) []byte {
 	return c.env.log.checker.AppendState(e.now, readings, e.Dst)
 }
 
-// CanonicalConn helps observers encode their state consistently with AppendState, which omits raw connection IDs and
-// stream offsets. It returns two values, both 0 if the connection has ended:
+// CanonicalConn returns a connection's canonical number and base offset, or 0, 0 if the connection has ended. Each
+// client's connections are numbered from 1, oldest first. The base offset is the stream position of the first request
+// being written.
 //
-//   - number replaces the ID. The client's connections are numbered from 1, oldest first.
-//   - offset is the origin for relative offsets. It is the stream position of the first request being written.
+// AppendState omits raw connection IDs and stream offsets. Observers use CanonicalConn to keep their own encodings
+// consistent with AppendState.
 func (c *Cluster) CanonicalConn(client int16, id trace.ConnID) (number, offset uint64) {
 	k := c.clients.connOf(int(client), id)
 	if k == nil {

@@ -11,8 +11,8 @@ import (
 // clients cannot report this. For these clients, the workload adjusts leases so that every pending call has a unique
 // tag. The key and lease in a request are then enough to find the call.
 //
-// Sometimes a client writes a request after the call has already returned. When that is possible, the tag is retired
-// (withheld from reuse for a while) so that the late request is not attributed to a newer call.
+// If a client might still write a request after its call returns, we retire the tag for a while. Reusing the tag too
+// soon could attribute the late request to a newer call.
 type tag struct {
 	client int
 	key    int16
@@ -42,15 +42,14 @@ func (w *workload) noteWritten(c int, op trace.OpID) {
 // mayWriteAfter reports whether the client might still send an acquire request after the call has returned with the
 // given outcome. This can happen in two cases:
 //
-//   - The outcome (Indeterminate, for example) leaves open whether the request takes effect.
+//   - The outcome is uncertain, such as Indeterminate.
 //   - A faulty node guessed the owner ID and forged a grant before the request was even written.
 func (v *caller) mayWriteAfter(outcome trace.Outcome) bool {
 	return outcome.InDoubt() || !v.written && (outcome == trace.Granted || outcome == trace.Declined)
 }
 
-// retiredMax limits how many tags are withheld from reuse. To avoid a retired tag, uniqueLease adds a second to the
-// lease. Without a limit, leases in a long run would keep growing until they overflowed the one-byte lease field in
-// wire 0.4.
+// retiredMax is the maximum number of retired tags. The more tags are retired, the longer the leases that uniqueLease
+// must pick. Without a limit, a long run would overflow the one-byte lease field in wire 0.4.
 const retiredMax = 96
 
 // retire prevents t from being reused until retiredMax more tags have been retired.
@@ -61,8 +60,8 @@ func (w *workload) retire(t tag) {
 	w.retired = append(w.retired, t)
 }
 
-// uniqueLease returns a lease that makes the tag unique. Starting from t.lease, it adds one second at a time until the
-// tag is neither in use nor retired. The search wraps around to one second after wire03.MaxSeconds.
+// uniqueLease returns a lease for which tag t is neither in use nor retired. It searches upward from t.lease in
+// one-second steps, wrapping around at wire03.MaxSeconds.
 func (w *workload) uniqueLease(t tag) uint32 {
 	for range wire03.MaxSeconds {
 		if w.acquireOp(t) == 0 && !slices.Contains(w.retired, t) {

@@ -6,9 +6,9 @@ import (
 	"ticketing/model/wire03"
 )
 
-// The faults in this file make a node send replies that match no request. A client may assume that an unsolicited grant
-// was meant for a caller that gave up, and release it. These faults test that such a release never frees a lock that is
-// still in use. Each forged reply is reported to the checkers, so that the client is not blamed for believing it.
+// The faults in this file make a node send replies that match no request. A client may release an unsolicited grant,
+// assuming that its caller gave up. Such a release must never free a lock that is still in use. We tell the checkers
+// about each forged reply so that they do not blame the client for trusting it.
 
 // sendUnsolicited sends a reply that matches no request on conn. The trace normally attributes the reply to fault f,
 // but uses ByzantineReleaseReply or ByzantineOwnGrant if one of those more specific faults applies.
@@ -43,8 +43,8 @@ func (b *byzantine) unsolicited03(f fault.Fault) {
 	case kind == holdersToken && l.Held:
 		b.forged.Token = l.Token // Releasing this token would free a lock that is in use.
 	case kind == earlierToken && hasIssuedTokens:
-		// A recent token exercises many client states. A caller may be holding the lock or may have abandoned it, the
-		// real grant may still be in flight, or a release may be queued or in progress.
+		// Using a recent token covers many cases. The real grant may be in flight, held or abandoned, or its release
+		// may be queued or in progress.
 		b.forged.Token = b.recentToken()
 	default:
 		s.Token++
@@ -82,9 +82,9 @@ func (b *byzantine) issuedOwner() uint64 {
 	return first
 }
 
-// forgeOwnGrant copies into b.forged the key and token of a grant that the client has already received. It chooses
-// among the callers' most recent grants, preferring one that was given to two callers. If there are none, it returns
-// false and leaves b.forged unchanged.
+// forgeOwnGrant sets b.forged's key and token to match a grant that the client already received. It picks a caller's
+// latest grant, preferring grants shared by two callers. If no caller has a token, forgeOwnGrant does nothing and
+// returns false.
 func (b *byzantine) forgeOwnGrant() bool {
 	w := b.clients.workload
 	client := int(b.clients.dialers[b.conn].client)
@@ -104,8 +104,8 @@ func (b *byzantine) forgeOwnGrant() bool {
 	return true
 }
 
-// recentToken picks one of the server's recent tokens at random. It assumes that grants are 1+TokenStep apart, so if
-// the server also left random gaps, the result may be a token that was never granted.
+// recentToken picks one of the server's recent tokens at random, assuming that they are 1+TokenStep apart. If the
+// server skipped extra tokens, the result may never have been granted.
 func (b *byzantine) recentToken() uint64 {
 	back := uint64(b.choose("byzantine.recent-token", b.servers.recentTokens()))
 	return b.servers.server.Token - back*(1+b.p.Server.TokenStep)
@@ -123,9 +123,9 @@ func (b *byzantine) sendReleaseReply() {
 	b.write(wire03.Append(b.out, &b.forged))
 }
 
-// answerLeaderCheck makes a node pretend to be the leader. Clients identify the leader by sending a no-op release that
-// only the leader can commit, and this node replies without committing it. The request is then processed as usual, so
-// if the node really is the leader, the client gets two replies.
+// answerLeaderCheck makes a node pretend to be the leader by forging a reply to a leader check. (A leader check is a
+// no-op release that only the leader can commit.) The node still processes the request as usual, so a real leader
+// replies twice.
 //
 // The caller must already have recorded the ByzantineFalseLeader fault.
 func (b *byzantine) answerLeaderCheck(conn int32, check *wire.Message) {

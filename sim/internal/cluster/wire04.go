@@ -75,8 +75,8 @@ func (e *env) requestOf(conn dialer, id uint64) wire.Message {
 // parseReply04 implements dialect.parseReply for wire 0.4. A node's first two frames are the challenge and the
 // authentication result, and the rest are replies.
 //
-// To make replies look like those of wire 0.3, parseReply04 copies the missing fields from the matching request and
-// converts the leader's slot number to an address.
+// We translate each reply to wire 0.3 form: missing fields come from the matching request, and the leader's slot number
+// becomes an address.
 func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int, error) {
 	switch at.offset {
 	case 0:
@@ -92,8 +92,7 @@ func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int,
 	request := e.requestOf(at.dialer, m.ID)
 	err = wire04.CheckReply(m, request.Op, e.p.Nodes)
 	if err == wire04.ErrKind && request.ID == 0 {
-		// ErrKind means that the reply is of the wrong kind for its request. In this case there is no request with that
-		// ID at all, so treat the reply as unsolicited rather than malformed.
+		// The kinds differ only because no request has this ID. Treat the reply as unsolicited rather than malformed.
 		err = nil
 	}
 	if err != nil {

@@ -174,9 +174,8 @@ func (w *workload) act(v *caller) {
 
 // startRound starts an acquire, unless the workload is over or the caller closes its client instead.
 func (w *workload) startRound(v *caller) {
-	// The shrinker shortens a failing run by truncating its recorded random choices. When the recording runs out,
-	// w.confirm returns false, and the workload ends instead of running thousands more operations. In a normal run,
-	// w.confirm always returns true.
+	// End the workload when a replay runs out of recorded choices. The shrinker truncates recordings, and we do not
+	// want to run thousands more operations past the end. In a normal run, w.confirm always returns true.
 	if w.opsLeft > 0 && !w.confirm("caller.go-on") {
 		w.opsLeft = 0
 	}
@@ -256,9 +255,8 @@ func (w *workload) endContext(v *caller, call *adapter.Input) (deadline clock.Ti
 	return deadline
 }
 
-// tagged reports whether each of a client's pending acquires must have a unique (key, lease) pair; see [tag]. This is
-// necessary if the client cannot report which call produced a request. A scenario can also force it by setting
-// WorkloadParams.Tags.
+// tagged reports whether each of a client's pending acquires must have a unique (key, lease) pair; see [tag]. We use
+// tags if WorkloadParams.Tags is set or the client cannot report which call produced a request.
 func (w *workload) tagged() bool {
 	return w.p.Workload.Tags || w.clients.all[0].process.attributor == nil
 }
@@ -269,8 +267,8 @@ func (w *workload) tagged() bool {
 func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *adapter.Input) {
 	v.lease = trace.RoundUpToSeconds(lease)
 	if w.tagged() {
-		// The request will be matched to this call by its key and lease, so the lease must reach the wire unchanged. We
-		// do not know how this client rounds fractional seconds, so pass durations that need no rounding.
+		// Pass durations that need no rounding, because we do not know how this client rounds. The lease is part of the
+		// tag and must reach the wire unchanged.
 		v.lease = w.uniqueLease(v.tag())
 		lease = v.lease
 		wait = w.p.Traits.Wire.Wait(wait)
@@ -337,9 +335,8 @@ func (w *workload) maybeCancelLate(v *caller) {
 	w.cancel(v, w.chooseWhere("caller.which-returned", trace.NumParts, hasReturned), fault.LateCancel)
 }
 
-// endHold makes a caller release its lock. Under the Forget fault, the caller lets the lease expire instead. Before a
-// release, endHold decides at random whether the caller will go on to start concurrent releases, cancel a release, or
-// release the lock a second time.
+// endHold makes a caller release its lock. Faults may add concurrent releases, cancel a release, or repeat the release
+// later. Under the Forget fault, the caller lets the lease expire instead.
 func (w *workload) endHold(v *caller) {
 	p := &w.p.Workload
 	if w.recovery.inProgress() { // Inject no caller faults during recovery.
@@ -409,8 +406,8 @@ func (w *workload) joinOrCancel(v *caller) {
 		return
 	}
 
-	// Sometimes cancel a release before starting the next one, but always leave at least one pending. Once none are
-	// pending, the caller moves on and would never start its remaining releases.
+	// Sometimes cancel a release before starting the next one. Leave at least one pending, or the caller would move on
+	// without starting its remaining releases.
 	if bits.OnesCount8(v.openReleases()) > 1 && w.draws(fault.CancelRelease) {
 		w.schedule(v, w.p.Workload.CancelIn)
 		w.cancelRelease(v)
@@ -434,8 +431,8 @@ func (w *workload) cancelRelease(v *caller) {
 	w.cancel(v, part, fault.CancelRelease)
 }
 
-// completed handles a call result from client c. It emits OutcomeReached and lets the caller proceed. If the result
-// matches no pending call, it only emits the event and leaves the invariant checker to report the error.
+// completed handles a call result from client c. It emits OutcomeReached and lets the caller proceed. We emit the event
+// even if the result matches no pending call, so that the invariant checker can report the error.
 func (w *workload) completed(c int, result *adapter.Effect) {
 	if !result.Outcome.Valid() {
 		breach("a call returns an unknown outcome")
@@ -516,8 +513,8 @@ func (w *workload) beginHold(v *caller, token uint64) {
 	}
 }
 
-// releaseReturned handles the result of a release. Once all of its releases have returned, the caller moves on to its
-// next round, unless willRepeat tells it to release the same lock again.
+// releaseReturned handles the result of a release. When v's last pending release returns, the round ends. If
+// v.willRepeat is set, v releases the same lock again first.
 func (w *workload) releaseReturned(v *caller, outcome trace.Outcome) {
 	if v.open != 0 {
 		return
@@ -579,8 +576,8 @@ func (w *workload) endRound(v *caller, delay Window) {
 	w.schedule(v, delay)
 }
 
-// finish stops a caller that has no work left. Once all of a client's callers have stopped, the client moves on to its
-// next calls in the recovery phase. If the run has no recovery phase, the client is closed.
+// finish stops a caller that has no work left. When a client's last caller stops, finish advances the recovery phase.
+// In runs without a recovery phase, it schedules the client's Close instead.
 func (w *workload) finish(v *caller) {
 	w.stop(v)
 	w.working[v.client]--
@@ -619,15 +616,13 @@ func (w *workload) crashed(c int) {
 	}
 }
 
-// closeClient stops any of client c's callers that are between calls and then calls Close. If the client has no Close
-// method, its process is terminated instead. For an early close, f is the fault that caused it; otherwise f is
-// fault.None.
+// closeClient stops client c's idle callers and calls Close. If the client has no Close method, closeClient terminates
+// its process instead. The argument f is the fault that caused an early close, or fault.None.
 func (w *workload) closeClient(c int, f fault.Fault) {
 	w.clients.markClosing(c)
 	if !slices.ContainsFunc(w.clients.all, func(cl client) bool { return !cl.closing }) {
-		// All clients are closing, but their leases may take hours to expire, so give the run more time to finish. If
-		// this time were added any earlier, a stuck client that keeps waking up would have to be simulated for all
-		// those hours before being reported.
+		// Extend the run's time limit, because leases may take hours to expire. We do this only once all clients are
+		// closing. Otherwise we might simulate a stuck client for hours before reporting it.
 		w.expectWorkUntil(w.queue.Now() + 2*clock.Time(w.p.Workload.LeaseMax)*clock.Millisecond)
 	}
 	for k := range w.perClient {

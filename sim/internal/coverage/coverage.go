@@ -1,5 +1,4 @@
-// Package coverage derives coverage probes from simulation events and defines how many seeds a sweep may take to hit
-// each probe.
+// Package coverage derives coverage probes from simulation events and defines the minimum coverage required of a sweep.
 //
 // The client core, network and cluster count their own branches and faults. This package tracks something none of them
 // can see alone: which stage a request is in when a fault occurs.

@@ -94,8 +94,8 @@ func (l *faultListener) Observe(e *trace.Event) {
 	}
 }
 
-// hitStages records which stages the client's requests are currently in, by hitting the corresponding probes. If client
-// is trace.None, the requests of all clients are included.
+// hitStages hits the probe for each request's current stage. It considers only the given client's requests, or all
+// requests if client is trace.None.
 func (l *faultListener) hitStages(probes []probe.Probe, client int16) {
 	stages := l.stages
 	if client != trace.None {

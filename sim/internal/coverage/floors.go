@@ -14,12 +14,12 @@ type floor struct {
 	seeds    uint64
 }
 
-// Floor returns the number of seeds within which a sweep of s must hit the given coverage probe. If a sweep of that
+// Floor returns how many seeds should be enough for a sweep of s to hit the given coverage probe. If a sweep of that
 // length misses the probe, the simulator has stopped exercising some behavior.
 //
-// Floor returns 0, meaning no requirement, if a different scenario is responsible for the probe. It also returns 0 if s
-// selects another client or overrides sizes or faults, because the numbers were measured with the core and default
-// settings. Other clients cannot hit all of the probes, so their coverage is shown in the scorecard instead.
+// Floor returns 0, meaning no requirement, if a different scenario is responsible for the probe. The floors were
+// measured with the core and default settings, so Floor also returns 0 if s overrides the client, sizes or faults.
+// Other clients cannot hit every probe; the scorecard shows their coverage instead.
 func Floor(s spec.Spec, probe string) (seeds uint64) {
 	switch fault.Named(probe).Row().Needs {
 	case fault.Process, fault.WallClock, fault.Wire04: // the core supports none of these
@@ -34,15 +34,15 @@ func Floor(s spec.Spec, probe string) (seeds uint64) {
 	return f.seeds
 }
 
-// RejectionsFloor returns the minimum number of histories Porcupine must reject in a sweep that included faultyRuns
-// runs with a deliberately faulty server. Fewer rejections mean that Porcupine or the lock model is too permissive, or
-// that the server's faults are no longer visible to callers.
+// RejectionsFloor returns the minimum number of histories Porcupine must reject, given the number of runs with a
+// deliberately faulty server. If it rejects fewer, either the linearizability check is too permissive or callers can no
+// longer observe the server's faults.
 //
-// Porcupine typically rejects about 30% of such histories. We require only 10%, because the rate depends on the client.
-// The first 40 runs are not counted, so that a small sweep does not fail by chance.
+// Porcupine typically rejects about 30% of the histories from these runs. We require only 10%, because the rate depends
+// on the client. We also ignore the first 40 runs so that a small sweep does not fail by chance.
 //
-// The result is 0 if callers can rarely observe the scenario's fault. It is also 0 if s overrides sizes or faults,
-// since that can hide the server's misbehavior: with a single caller, for example, grants never overlap.
+// The result is 0 if callers can rarely observe the scenario's fault, or if s overrides sizes or faults. Overrides can
+// hide the server's misbehavior: with a single caller, for example, grants never overlap.
 func RejectionsFloor(s spec.Spec, faultyRuns uint64) uint64 {
 	const oneIn, ignoredRuns = 10, 40
 	measured := spec.Spec{Scenario: s.Scenario, Client: s.Client, Driver: s.Driver, Checks: s.Checks, Known: s.Known}

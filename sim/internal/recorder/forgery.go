@@ -6,17 +6,16 @@ import (
 	"ticketing/model/trace"
 )
 
-// replyForged records a forged reply, so that the checker does not blame the client for trusting it. Normally the grant
-// named in the reply is marked as tainted, which exempts it from checking.
+// replyForged records a forged reply so that the checker does not blame the client for trusting it. Normally we mark
+// the reply's grant as tainted, which exempts it from checking.
 //
-// A grant that a caller has already received is treated differently. Tainting it would hide a real bug: a client that
-// reacts to a duplicate grant by freeing the lock its own caller holds. Such a grant is still checked, but later
-// results of releasing it are recorded as Indeterminate. It is tainted only if even a correct client could be fooled,
-// which happens in two cases:
+// If a caller already received the grant, tainting could hide a real bug: the client might release the duplicate while
+// its caller still holds the lock. We keep checking such a grant, but record later release results as Indeterminate. We
+// taint the grant only in the two cases that could fool a correct client:
 //
-//   - The forged reply matches a pending acquire, so a client with bounded memory cannot tell it from a real reply. The
-//     client delivers the grant to a second caller, or releases it if that caller gave up.
-//   - The client does not know that anyone holds the lock, so it mistakes the grant for an orphan and releases it.
+//   - The forged reply matches a pending acquire, so it looks real to a client with bounded memory. The client delivers
+//     the grant to a second caller, or releases it if that caller gave up.
+//   - The client does not know that anyone holds the lock, so it releases the grant as an orphan.
 func (r *Recorder) replyForged(e *trace.Event) {
 	switch id := grantIn(e); {
 	case e.Key == trace.None:

@@ -178,11 +178,11 @@ func overrideFaults(p *builder) {
 	removeCauses(p, given.OthersOff, rates)
 }
 
-// spreadRate converts the rate for a fault group into rates for the individual faults and adds them to the map. It
-// never overwrites an existing entry.
+// spreadRate applies rate r to the faults in group g. It stores the results in rates without overwriting existing
+// entries.
 //
-// A zero rate disables every fault in the group. A nonzero rate is given to one fault, chosen at random from
-// g.PrimaryFaults. The other primary faults are disabled.
+// If r is zero, every fault in the group is disabled. Otherwise one of g.PrimaryFaults, chosen at random, gets rate r,
+// and the other primary faults are disabled.
 func spreadRate(p *builder, g fault.Group, r spec.Rate, rates map[fault.Fault]spec.Rate) {
 	chosen := fault.None
 	if r != 0 {

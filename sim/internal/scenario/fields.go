@@ -24,9 +24,9 @@ func unusualFields(p *builder) {
 	// these names is longer than the default, so the challenge still has space for the longest nonce.
 	p.Server.ChallengeName = oneOf(p, "scenario.challenge-name", "", "", "", "", "x", "Error", "SHA-2", "é")
 
-	// Clients that are slow to simulate normally get short waits and leases, so the high byte of these two-byte fields
-	// is always zero. Occasionally use a long lease to test that byte. A long wait would work too, but would keep the
-	// client busy for much longer.
+	// Occasionally use a long lease to test the high byte of the two-byte duration encoding. Clients that are slow to
+	// simulate otherwise get only short waits and leases. A long wait would work too, but would keep the client busy
+	// for much longer.
 	if p.isSlow() && p.rarely("scenario.long-lease", 16) {
 		p.Workload.LeaseMax = oneOf[uint32](p, "scenario.long-lease-of", lineFeedMillis, wire03.MaxSeconds*1000)
 	}

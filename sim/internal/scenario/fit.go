@@ -50,12 +50,12 @@ func fit(p *builder) {
 		p.Entropy = uint64(p.choose("scenario.entropy", 1<<16))
 		mayRecover := hasFaults(p) && !p.FirstCall && !p.isOutage() &&
 			p.Rates[fault.WrongSecret] == 0 && p.Rates[p.breaks] == 0
-		// A recovery phase ends the run by checking that every client still works. Always include one in two cases
-		// where a stuck client could otherwise go unnoticed:
+		// The recovery phase checks that every client still works at the end of the run. Without it, we could miss a
+		// stuck client in these cases:
 		//
-		//   - The leader is slow to accept clients. No other check catches a client that redials it forever.
-		//   - The leader is broken. The contract lets a client retry a broken node many times, and a short run often
-		//     ends before that limit is reached.
+		//   - The leader is slow to accept clients. No other check catches a client that redials forever.
+		//   - The leader is broken. A short run often ends before the client uses up the retries that the contract
+		//     allows.
 		mayGetStuck := p.Rates[fault.SlowAdmission] > 0 || p.Rates[fault.BreakLeader] > 0 && !a.Tuned
 		// Runs without a recovery phase close each client as soon as its callers finish, possibly during a fault burst.
 		p.Recovery = mayRecover && (p.chooseRarely("scenario.recovery", 2, 3*choice.ProbOne/4) == 1 || mayGetStuck)

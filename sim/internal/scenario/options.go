@@ -57,9 +57,8 @@ func completeOptions(p *builder) {
 		o.DialTimeout = max(o.DialTimeout, 8*p.Net.DelayMax+2*p.Server.Work.Max)
 	}
 
-	// The dial and reply timeouts can each grow to a maximum. Use low maximums, because most fault bursts would end
-	// before the default ones were reached. If the leader is permanently slow to accept clients, however, the dial
-	// timeout must be able to double several times for the client to connect.
+	// Use low caps for the dial and reply timeouts, because most fault bursts are too short to reach the default caps.
+	// SlowAdmission needs a higher cap: the client may have to double its dial timeout several times to connect.
 	growth := time.Duration(3)
 	if p.Rates[fault.SlowAdmission] > 0 {
 		growth = 16
@@ -76,9 +75,8 @@ func completeOptions(p *builder) {
 // slowAdmission chooses how long the leader delays each handshake, up to the longest delay the client claims to
 // tolerate (its SlowLeader trait).
 //
-// If the delay exceeds the initial dial timeout, the client must keep raising that timeout until it connects. The
-// timeout must keep growing even if the client tries other nodes in between, no matter how they respond. To test this,
-// many runs also break some of the other nodes.
+// If the delay exceeds the dial timeout, the client must keep raising the timeout until it connects. Dialing other
+// nodes in between must not undo that progress. To test this, we often break some of the other nodes too.
 func slowAdmission(p *builder) {
 	longest := p.adapter.Traits(&p.Core).WithDefaults().SlowLeader
 	p.Server.Admission = longest / logUniform[time.Duration](p, "scenario.admission", 1, 8)

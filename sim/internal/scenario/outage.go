@@ -12,9 +12,8 @@ const (
 	// outageBegins is when faults start. The delay gives clients time to find the leader.
 	outageBegins = 5 * time.Second
 	outageLasts  = 10 * time.Second
-	// OutageCallsEnd is the time after which callers start no new acquires. It is well after the outage ends, because
-	// an outage can leave locks held until their leases expire. The results should include the time that other callers
-	// spend waiting for those locks.
+	// OutageCallsEnd is the time at which callers stop making acquires. An outage can leave locks held until their
+	// leases expire, so we keep going well past the outage to measure how long callers wait for those locks.
 	OutageCallsEnd = 30 * time.Second
 )
 

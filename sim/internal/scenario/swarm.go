@@ -121,14 +121,14 @@ func swarm(p *builder) {
 	deadlineLength(p)
 
 	// Most runs use an honest server, because forged replies make clients disconnect and leave parts of the history
-	// uncheckable. There is no need to disable a fault that only ever follows another one (see fault.Row.After).
+	// uncheckable. Faults with a prerequisite (fault.Row.After) can stay enabled, since they never occur on their own.
 	forges := p.rarely("scenario.byzantine", 6)
 	drawRates(p, func(f fault.Fault) bool { return forges || !f.In(fault.Byzantine) || f.Row().After != fault.None })
 }
 
-// swarmOrBadFrames generates the "swarm" scenario, with one special case. Clients that are slow to simulate get few
-// seeds, so they would see few invalid frames. For these clients, any short run that enables the Tamper fault is turned
-// into a badFrames run. Other scenarios still test Tamper in combination with other faults.
+// swarmOrBadFrames generates the "swarm" scenario. If the client is slow to simulate, short runs that enable Tamper use
+// badFrames instead. Such a client runs too few seeds to see many invalid frames otherwise. Other scenarios still
+// combine Tamper with other faults.
 func swarmOrBadFrames(p *builder) {
 	swarm(p)
 	if !p.isSlow() || p.long || p.Rates[fault.Tamper] == 0 {
@@ -147,9 +147,8 @@ var badFrameFaults = []fault.Fault{
 	fault.ByzantineLongKey,
 }
 
-// badFrames makes the server send many invalid frames. There are dozens of kinds of invalid frame, and ordinary runs
-// rarely deliver any. Dedicated runs let a sweep of only a few hundred seeds cover every kind, as needed to catch the
-// "plain-*-frame-*" mutants.
+// badFrames makes the server send many invalid frames, which are rare in ordinary runs. There are dozens of kinds, and
+// catching the "plain-*-frame-*" mutants requires covering them all. With badFrames, a few hundred seeds are enough.
 func badFrames(p *builder) {
 	p.Rates = defaultRates // Other faults would make most calls fail before a reply arrives.
 	p.Rates[fault.Tamper] = oneIn(2)

@@ -98,8 +98,8 @@ func (a *Audit) descend(f *field, parent reflect.Value, i int) {
 // visitElements visits the elements of an array or slice. It normally tracks them together as one field. Two-element
 // arrays are the exception, because code tends to handle their elements individually rather than in a loop.
 //
-// Some slices are empty in every sample, so an empty slice is temporarily given one element to mutate. A slice tagged
-// "scratch" is temporarily replaced in the same way, because its memory may belong to another field.
+// If a slice is empty, we temporarily substitute a one-element slice so that there is something to mutate. We do the
+// same for slices tagged "scratch", whose memory may belong to another field.
 func (a *Audit) visitElements(f *field, v reflect.Value) {
 	if v.Kind() == reflect.Array && v.Len() == 2 {
 		a.descend(f.element(0, "[0]"), v, 0)
@@ -145,8 +145,8 @@ func (a *Audit) changesEncoding(v, other reflect.Value) bool {
 	return !bytes.Equal(before, a.encode(make([]byte, 0, len(before))))
 }
 
-// changesCopy tests whether CopyFrom copies v. It changes v and then restores it, copying the state each time. It
-// reports whether the clone picked up both changes, and whether the clone shares v's memory.
+// changesCopy reports whether CopyFrom copies v, and whether the clone shares v's memory. It modifies and then restores
+// v, checking that the clone picks up each change.
 func (a *Audit) changesCopy(v, other reflect.Value) (copied, shared bool) {
 	defer ignorePanic()
 	old := snapshot(v)

@@ -5,9 +5,11 @@
 // experience. Simulated time and fixed seeds make the metrics the same on every machine.
 //
 // Every run has three nodes, eight keys and two clients. Each client uses its default options and serves eight callers.
-// Messages take 1 to 10 ms. Each caller idles for up to 500 ms, requests a lock with a maximum wait of either 1 s or 5
-// s, and holds the lock for up to 200 ms. Leases last 10 s, plus a few seconds when needed to distinguish acquires for
-// the same key. The outage starts at 5 s and lasts 10 s, unless it is permanent. Callers stop at 30 s.
+// Messages take 1 to 10 ms. The outage starts at 5 s and lasts 10 s, unless it is permanent. Callers stop at 30 s.
+//
+// Each caller idles for up to 500 ms, requests a lock with a maximum wait of either 1 s or 5 s, and holds the lock for
+// up to 200 ms. Leases last 10 s. The simulator may add a few seconds to a lease so that it can distinguish acquires
+// for the same key.
 package bench
 
 import (
@@ -198,8 +200,8 @@ func (j job) Run(r, _ *worker.Runner) any {
 	return measurement{Result: res, Metrics: m.finish()}
 }
 
-// tolerated lists the violations that do not prevent a run from being measured: broken contract rules and calls that
-// never return. Other failures, such as a busy loop or a flood of client output, still abort the run.
+// tolerated lists the violations that a benchmark run allows: broken contract rules and calls that never return. Other
+// failures, such as a busy loop or a flood of client output, abort the run.
 var tolerated = func() spec.Known {
 	ids := []string{property.Quiescence}
 	for _, r := range rule.Contract {

@@ -8,8 +8,8 @@
 //
 // # What a complete search proves
 //
-// A complete search proves that no path within the scope's bounds fails a selected check. It does not cover every
-// possible timing, however. The clock jumps straight to instants at which something can happen, such as a timeout
+// A complete search proves that every path within the scope's bounds passes the selected checks. It does not cover
+// every possible timing, however. The clock jumps straight to instants at which something can happen, such as a timeout
 // expiring. The search can therefore miss a bug that appears only when a lock is held for, say, 50 to 350 ms.
 // Randomized simulations (sweeps) sample the instants in between.
 //

@@ -40,9 +40,8 @@ type Options struct {
 	// StatesMax stops the search once it finds more than this many states. Each state takes about 20 bytes of memory.
 	// The default is 50 million.
 	StatesMax int
-	// DepthMax limits the number of steps in a path. MaxDepth is both the default and the maximum. With a lower limit,
-	// the result depends on the order in which paths are searched, so the search uses a single worker to stay
-	// deterministic.
+	// DepthMax limits the number of steps in a path. MaxDepth is both the default and the maximum. A lower limit forces
+	// the search to use a single worker, because the result then depends on the search order.
 	DepthMax int
 	// Stop, if not nil, is called every thousand steps or so with the number of states found so far. It interrupts the
 	// search by returning true. It runs on the goroutine that called Run.
@@ -110,9 +109,8 @@ func (r Report) Complete() bool { return r.Exhausted() && r.GoalReached && len(r
 // CollisionProbability estimates the probability that a fingerprint collision caused the search to miss a state. It
 // uses TLC's "calculated (optimistic)" estimate: distinct × (generated - distinct) / 2⁶⁴.
 func (r Report) CollisionProbability() float64 {
-	// Count the generated states, including duplicates. Each step generates one, unless the step ends a path or is
-	// pruned by symmetry reduction. This count misses the initial states, so make sure that it is not less than the
-	// number of distinct states.
+	// Count the generated states, including duplicates. Each step generates a state, unless the step ends a path or is
+	// pruned by symmetry reduction. This count omits the initial states, so clamp it to at least r.States.
 	generated := max(r.Steps-r.Terminal-r.Symmetric, r.States)
 	return float64(r.States) * float64(generated-r.States) / (1 << 64)
 }
@@ -129,9 +127,9 @@ type Violation struct {
 // runner must use the core that was model-checked. Replay returns an error if the simulation's verdict differs from
 // v.Verdict.
 //
-// The model checker copies the core at every step, but an ordinary simulation never does, so it cannot reproduce a bug
-// in the copying code. If the first attempt gives a different verdict, Replay therefore retries with
-// [sim.Config.Repeat], which does copy the core.
+// If the first attempt gives a different verdict, Replay retries with [sim.Config.Repeat] in case the bug is in the
+// code that copies the core. The model checker copies the core at every step, but a simulation copies it only when
+// Repeat is set.
 func (v *Violation) Replay(r replay.Runner, s sim.Spec) (file *replay.File, res sim.Result, err error) {
 	path := replay.File{Spec: s, Draws: v.Draws}
 	for _, repeat := range []bool{false, true} {
@@ -193,9 +191,8 @@ func check(newCluster func() *cluster.Cluster, p *cluster.Params, checks spec.Ch
 		return report
 	}
 
-	// Repeat the search with one worker, so that the reported violation does not depend on goroutine scheduling. The
-	// search copies the core at every step, so the violation might also come from a bug in the copying code, which an
-	// ordinary simulation would not reproduce. To detect such a bug, compare each copy with its original this time.
+	// Repeat the search with one worker to get a deterministic counterexample. This time, also compare each copy of the
+	// core with its original. If a faulty copy caused the violation, an ordinary simulation would not reproduce it.
 	t.verifyCopies = true
 	runtime.GC() // Free the first search's visited set so that the second can reuse the memory.
 	again := t.run(1)

@@ -10,11 +10,12 @@ import (
 // A goalListener records which milestones occur during one transition. A scope's goal is a sequence of events, called
 // milestones, that must occur in order on at least one path.
 //
-// The search cannot simply count milestones as it moves forward. Two paths may reach the same state with different
-// counts, and only the first path would be continued. Instead, the search counts from the end of the goal as it
-// backtracks. For each state, it stores the largest n such that some path from that state contains the last n
-// milestones. The goal is reached if n equals the length of the goal for some initial state. This method adds no states
-// and does not depend on the search order.
+// We cannot simply count milestones as the search moves forward: two paths may reach the same state with different
+// counts, and the search follows only the first path. Instead, we count backward from the end of the goal while
+// backtracking. This adds no states and does not depend on the search order.
+//
+// For each state, we store the largest n such that some path from that state contains the last n milestones. The goal
+// is reached if an initial state has n == len(goal).
 type goalListener struct {
 	goal scenario.Goal
 
@@ -42,8 +43,8 @@ func (g *goalListener) Observe(e *trace.Event) {
 // reset prepares g for another transition.
 func (g *goalListener) reset() { g.passed = g.passed[:0] }
 
-// extend counts milestones backward across this transition. Given that the goal's last n milestones occur after the
-// transition, it returns n plus the number of immediately preceding milestones that occur during the transition.
+// extend returns the milestone count for the state before this transition, given the count n for the state after it.
+// Both are counted from the end of the goal; see goalListener.
 func (g *goalListener) extend(n uint8) uint8 {
 	for _, milestones := range slices.Backward(g.passed) {
 		previous := len(g.goal) - int(n) - 1

@@ -130,8 +130,8 @@ func (t *task) decisive(failures []*trace.Failure) *trace.Failure {
 	return sim.Decisive(failures, sim.Spec{Checks: t.checks})
 }
 
-// advance takes the next transition from the current node and handles the outcome. from.choices selects the transition.
-// To leave the current state intact, advance copies it into the next node on the path and runs the step there.
+// advance takes the transition selected by from.choices and handles the outcome. To leave the current state intact, it
+// runs the step on a copy, which is stored in the next node on the path.
 func (w *worker) advance(from *node) {
 	to := w.at(w.depth + 1)
 	c := to.cluster
@@ -300,8 +300,8 @@ func (w *worker) leave(n *node) {
 	w.addSuccessor(n, n.mark)
 }
 
-// addSuccessor propagates search results from node n to its parent, the current node, and updates Report.Depth. The
-// successor argument is the mark for n, and its status must be finished or truncated.
+// addSuccessor merges the results for child node n into the current node and updates Report.Depth. The successor
+// argument is n's mark, whose status must be finished or truncated.
 func (w *worker) addSuccessor(n *node, successor mark) {
 	m := &w.at(w.depth).mark
 	if successor.status == truncated {

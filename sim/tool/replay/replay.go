@@ -4,7 +4,7 @@
 // random choice (draw) in the run. It therefore survives most simulator changes, and it can represent a shrunk run that
 // no seed produces. A file consists of a comment, a header and the draws in [choice.AppendText] format:
 //
-//	# Two grants arrive in one read. The request for the first was canceled.
+//	# Two grants arrive in one read. The request for the first was cancelled.
 //	# The second must still be reported.
 //	scenario swarm
 //	client full
@@ -170,10 +170,11 @@ func (f *File) Fails() bool {
 	return recorded.Fails()
 }
 
-// LostDraws returns the names of scenario settings that f uses but the simulator no longer supports. The argument must
-// be a new recording made by replaying f. A setting is lost if its draw is nonzero in f and absent from the new
-// recording, which happens when the draw is renamed or removed. In that case, f may no longer inject the faults it was
-// meant to test.
+// LostDraws returns the names of scenario settings that f uses but the simulator has since renamed or removed. If there
+// are any, f may no longer inject the faults it was meant to test.
+//
+// The caller must replay f and pass in the new recording. A setting is lost if its draw is nonzero in f and absent from
+// the new recording.
 func (f *File) LostDraws(again *File) (names []string) {
 	drawn := again.Draws[:choice.ScenarioDraws(again.Draws)]
 	for _, d := range f.Draws[:choice.ScenarioDraws(f.Draws)] {

@@ -20,9 +20,8 @@ import (
 type Announcer struct {
 	Out io.Writer
 
-	// Command optionally overrides how the reproduction command is built. By default, the command runs ticketsim. If
-	// the announcement is about a known violation that occurs too often, knownID is the violation's ID; otherwise it is
-	// empty.
+	// Command, if not nil, returns the reproduction command to print instead of the default ticketsim command. When a
+	// known violation occurs too often, knownID identifies it. For all other announcements, knownID is empty.
 	Command func(seed uint64, knownID string) string
 
 	announced []string // the IDs that were announced with a seed

@@ -49,8 +49,8 @@ func violationRows(c *sweep.Chunk) []row {
 
 // onlyKnown reports whether the given rule was broken only by known violations.
 //
-// A violation can break several rules, but its ID mentions just one. If none of the IDs mentions this rule, we cannot
-// tell which violation broke it. In that case, onlyKnown returns true only if every violation in the sweep is known.
+// A violation can break several rules, but its ID mentions just one. If no violation ID mentions ruleID, we cannot tell
+// which violation broke the rule. In that case, onlyKnown returns true only if every violation in the sweep is known.
 func onlyKnown(c *sweep.Chunk, ruleID string) bool {
 	namesRule := spec.KnownOf(ruleID).Accepts
 	if !slices.ContainsFunc(c.ViolationIDs(), namesRule) {

@@ -94,9 +94,8 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		}
 		file, err := replay.Load(f.ReplayFile)
 		if err == nil && row.Fails && i < runPagesMax && r.Session.CanRun(file.Spec) {
-			// Replay the file first to get a run that actually fails. Replay also tries random variations of the
-			// recording, so the failing run may differ from the file. There may be no failing run at all if the sweep
-			// used a different build.
+			// The page needs a run that actually fails. Session.Replay looks for one by trying the file and random
+			// variations of it. The search may come up empty if the sweep used a different build.
 			if again := r.Session.Replay(file, false); again.State.Fails() {
 				if err := p.addRunPage(fmt.Sprint("page-", i), Explain(r.Session, again.File), &row); err != nil {
 					return err

@@ -46,8 +46,8 @@ type Report struct {
 
 // New builds a report from the results of any number of clients and builds. The caller sets Failed, Steps and Session.
 //
-// If nightlyID is not empty, the report covers only the clients tested in that nightly run, and gaps in other runs are
-// ignored. This keeps the old results of a client that is no longer tested from affecting every future report.
+// If nightlyID is not empty, the report covers only the clients tested in that nightly run, and Gaps covers only that
+// run. Without this filter, a retired client's old results would affect every future report.
 //
 // If there are no results for nightlyID, the report covers all clients and records the missing run in Gaps.
 func New(nightlyID string, all ...*sweep.Results) *Report {

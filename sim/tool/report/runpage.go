@@ -24,8 +24,8 @@ type Run struct {
 	plot *plot // latency plot for the last timeline; nil if the run is short
 }
 
-// Thresholds for the optional parts of a page. The latency plot is omitted if a run has fewer than plotOpsMin
-// operations. Porcupine's visualization is omitted if it has more than visualizationOpsMax.
+// Thresholds for the optional parts of a page. We show the latency plot for runs with at least plotOpsMin operations,
+// and Porcupine's visualization for runs with at most visualizationOpsMax operations.
 const (
 	plotOpsMin          = 100
 	visualizationOpsMax = 2000

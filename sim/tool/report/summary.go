@@ -42,8 +42,8 @@ func briefRows(s *summary.Summary) []row {
 		faultsRow(s.Effects),
 	}
 
-	// A history in which no lock was granted is trivially linearizable. Normally we count these together with the other
-	// linearizable histories. If there are no others, keep them separate to show that nothing was really tested.
+	// A history with no grants is vacuously linearizable, and we normally count it as linearizable. But if every
+	// passing history is vacuous, keep the Vacuous label to show that nothing was really tested.
 	histories := maps.Clone(s.Histories)
 	if histories[summary.Linearizable] > 0 {
 		histories[summary.Linearizable] += histories[summary.Vacuous]
@@ -81,9 +81,9 @@ func faultsRow(e summary.Effects) row {
 	}}
 }
 
-// otherFaults lists all fault groups except the four main ones. A summary reports how often these faults were injected.
-// For the main groups, it reports how often they had an effect, which is not the same: for example, delaying a reply
-// does not always cause it to arrive out of order.
+// otherFaults lists all fault groups except the four main ones. A summary counts injections for the groups listed here,
+// but observed effects for the main groups. The two counts can differ: for example, a delayed reply does not always
+// arrive out of order.
 var otherFaults = slices.DeleteFunc(slices.Clone(summary.FaultNames), func(name string) bool {
 	return slices.Contains([]string{
 		fault.Reordering.String(), fault.Drops.String(), fault.LeaderChanges.String(), fault.LeaseExpiries.String(),

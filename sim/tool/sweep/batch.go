@@ -57,9 +57,8 @@ const determinismEvery = 128
 
 // checksDeterminism reports whether a passing seed should be rerun to check that it is deterministic.
 func (b batch) checksDeterminism(seed uint64) bool {
-	// For a driver, always check the first seed of the sweep. Drivers are separate programs, so they can be made
-	// nondeterministic by input that the simulator does not control, such as a file. Most driver sweeps are also too
-	// short for the sampling below to pick any seed.
+	// For a driver, always check the first seed, because most driver sweeps are too short for the sampling below. A
+	// driver is a separate program and may depend on inputs that the simulator does not control, such as files.
 	if b.Driver != "" && b.StartsSweep && seed == b.Seeds.From {
 		return true
 	}
@@ -84,9 +83,9 @@ func (w *batchRunner) close() {
 	w.verifier.Close()
 }
 
-// run runs a batch and then reruns its findings to confirm them. If a seed crashes the worker process, the batch stops
-// after that seed and the crashed result is true. Any returned error wraps ErrWorker or ErrDriver. The sum is valid
-// even if there is an error.
+// run runs a batch and then reruns its findings to confirm them. If a seed crashes the worker process, run stops after
+// that seed and returns crashed == true. Any returned error wraps ErrWorker or ErrDriver. The sum is valid even if
+// there is an error.
 func (w *batchRunner) run(b batch) (sum Sum, crashed bool, err error) {
 	switch {
 	case b.Driver != "":
@@ -103,8 +102,7 @@ func (w *batchRunner) run(b batch) (sum Sum, crashed bool, err error) {
 // runDriver runs a batch against a driver. If the driver cannot be tested at all, runDriver returns an error rather
 // than a finding.
 //
-// A hung driver is reported as a crash, so that it counts toward crashesMax. That limit exists because crashes are slow
-// to detect, and the same is true of driver hangs.
+// Like crashes, driver hangs are slow to detect, so we count them toward crashesMax.
 func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
 	sum = b.runOn(w.primary, w.verifier)
 	for i := range sum.Findings {
@@ -136,9 +134,8 @@ func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 		sum, err = w.runOneByOne(b)
 	}
 
-	// If every seed passed this time, return an error so that the crash does not go unreported. If any seed failed,
-	// assume that it caused the crash, even if its result shows a different failure. When a run fails a check and
-	// crashes later, only the failed check is reported.
+	// If every seed passed this time, report the crash as an error. Otherwise assume that a failing seed caused it.
+	// That seed's result may not show the crash, because an earlier failed check takes precedence.
 	if err == nil && sum.Failed() == 0 {
 		return Sum{}, false, fmt.Errorf("%w on seeds %v, but not when they were rerun: %s", ErrWorker, b.Seeds, crash)
 	}
@@ -160,9 +157,8 @@ func (w *batchRunner) runOneByOne(b batch) (sum Sum, err error) {
 // examineFindings reruns the example seed of each finding in a new session, and updates the finding if the result
 // differs.
 //
-// Reports give the user a command that reruns the seed in a new process, so the finding must describe what happens
-// there. Creating new client instances in the existing process would not be enough, because a client can keep state in
-// package variables.
+// A finding must match what the user will see when rerunning the seed in a new process. It is not enough to create new
+// client instances in the existing process, because a client can keep state in package variables.
 func (w *batchRunner) examineFindings(sum *Sum) {
 	findings := sum.Findings
 	sum.Findings = nil
@@ -174,8 +170,8 @@ func (w *batchRunner) examineFindings(sum *Sum) {
 			sum.moveRuns(f.Example.Verdict, fresh.Verdict, f.Runs)
 			f.setExample(&fresh)
 		} else if fresh.Seed == f.Example.Seed {
-			// The rerun confirmed the failure. It also checked for nondeterminism, so copy its evidence and violations.
-			// Skip this if w.examine returned a cached result for another seed, whose evidence would not apply.
+			// The rerun confirmed the failure. Use its evidence and violations, which include the results of the
+			// determinism check. We compare seeds because w.examine may return a cached result for a different seed.
 			f.Example.Evidence = fresh.Evidence
 			f.addViolations(fresh.Violations)
 		}

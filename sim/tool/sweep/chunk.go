@@ -29,8 +29,8 @@ type Chunk struct {
 	// OneOfBuilds is set in a [Total] if the merged directories contain results from more than one build of the client.
 	OneOfBuilds bool `json:"-"`
 
-	// otherSums holds the same results grouped in other ways: one sum per directory, and one sum across all builds. It
-	// is set by [ReadResults] so that [Chunk.TooFrequent] can check violation rates in each group.
+	// otherSums holds one sum per directory and one sum across all builds. [ReadResults] sets it so that
+	// [Chunk.TooFrequent] can check the violation rates in each sum.
 	otherSums []Sum
 }
 
@@ -130,9 +130,9 @@ type Shortfall struct {
 	Reason  string      // one line
 }
 
-// Shortfalls reports what the sweep should have tested but did not. For example, every check in c.Checks must be
-// exercised by at least one run, as must any checks passed as arguments. A sweep passes only if it has no shortfalls,
-// no failed runs and no [Chunk.NewViolations].
+// Shortfalls reports what the sweep should have tested but did not. For example, the sweep must exercise every check in
+// c.Checks and every check passed as an argument. A sweep passes only if it has no shortfalls, no failed runs and no
+// [Chunk.NewViolations].
 //
 // Shortfalls returns nil if any run failed, because the failure may explain the missing coverage. Known violations do
 // not count as failures for this purpose.
@@ -197,8 +197,8 @@ func (c *Chunk) NotInjected() (names []string) {
 	return names
 }
 
-// NotCovered returns the sorted names of the coverage probes that were never hit, even though a sweep of this length is
-// expected to hit them. A missed probe means that the scenario no longer tests what it was designed to test.
+// NotCovered returns the sorted names of the coverage probes that the sweep missed. It considers only probes that a
+// sweep of this length should hit. A missed probe means that the scenario no longer tests what it was designed to test.
 //
 // NotCovered returns nil if any run failed, because the failure may explain the missed probes.
 func (c *Chunk) NotCovered() (names []string) {

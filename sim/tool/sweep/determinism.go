@@ -17,9 +17,9 @@ const symptomNotReproducible = "only-within-the-sweep"
 // depend on earlier runs or on chance.
 func Reproducible(r *sim.Result) bool { return r.Symptom != symptomNotReproducible }
 
-// CheckDeterminism reruns a seed to verify the result of its first run. If that run passed and the rerun is identical,
-// the result is returned unchanged. Otherwise [Session.Reconcile] determines the result. A mismatch is usually reported
-// as a "client-determinism" violation, or as an internal error if the simulator is at fault.
+// CheckDeterminism verifies a result by rerunning its seed. If both runs pass and are identical, it returns the result
+// unchanged. Otherwise it calls [Session.Reconcile]. A mismatch is usually reported as a "client-determinism"
+// violation, or as an internal error if the simulator is at fault.
 //
 // Call CheckDeterminism on a different Session from the one that performed the first run. To confirm a failure, use a
 // newly created Session, because the failure may have been caused by an earlier seed in the same process.
@@ -83,9 +83,9 @@ func (s *Session) Reconcile(first, second sim.Result) sim.Result {
 // rerunWithNewClients reruns a failing seed with new client instances and returns the result. If the rerun passes, the
 // result is a failure marked as not [Reproducible].
 //
-// Sweeps reuse client instances, so a run can fail solely because of state left over from an earlier run. Such failures
-// often have the same ID as a reproducible failure and are far more common. If they were grouped into one finding, they
-// would hide the reproducible seeds. Every violation is therefore rerun before it is added to a finding.
+// Sweeps reuse client instances, so state left over from one run can cause a later run to fail. Such failures often
+// share an ID with a much rarer reproducible failure. To keep the reproducible seeds from being drowned out, we rerun
+// every violation before adding it to a finding.
 func (s *Session) rerunWithNewClients(violation sim.Result) sim.Result {
 	if s.runner.Adapter.Sandboxed { // Sandboxed clients start every run from a clean state.
 		return violation
@@ -100,13 +100,12 @@ func (s *Session) rerunWithNewClients(violation sim.Result) sim.Result {
 	return unrepeatable(violation, again)
 }
 
-// unrepeatable returns the failure to report when two runs of a seed differ and further reruns do not reveal why. The
-// failure is marked as not [Reproducible]. The client is blamed if either run ended in a violation or if the client is
-// a driver. Otherwise the simulator is blamed.
+// unrepeatable returns the failure to report when two runs of a seed differ for an unknown reason. The failure is
+// marked as not [Reproducible]. We blame the client if it is a driver or if either run ended in a violation. Otherwise
+// we blame the simulator.
 func unrepeatable(first, second sim.Result) sim.Result {
-	// If a violation occurs in only some runs of a seed, the likely cause is a reused client that kept state from an
-	// earlier seed. The simulator is an unlikely cause, because its leftover state would also show up as differences
-	// between passing runs.
+	// An intermittent violation usually means that a reused client kept state from an earlier seed. If the simulator
+	// were leaking state, passing runs would differ too.
 	violated := first.Verdict == sim.Violation || second.Verdict == sim.Violation
 	// A driver can read input that the simulator does not control, such as a file.
 	isDriver := first.Driver != ""

@@ -58,8 +58,8 @@ func (s *Store) runFile(name string, p *Plan) (f *Finding, others []Recording) {
 	return f, r.Others
 }
 
-// runFiles replays every file in the directory at the start of a sweep and returns the outcomes. If a replay uncovers a
-// new failure, runFiles saves a replay file for that failure and returns it as an additional finding.
+// runFiles replays every file in the directory at the start of a sweep and returns the outcomes as findings. Any new
+// failure discovered along the way gets its own finding and replay file.
 func (s *Store) runFiles(p *Plan) (findings []*Finding, err error) {
 	var others []Recording
 	names, _ := fs.Glob(os.DirFS(s.dir), "*"+replayExt) // The pattern is valid.
@@ -85,8 +85,8 @@ func (s *Store) runFiles(p *Plan) (findings []*Finding, err error) {
 // rerunSecondary checks whether secondary violations from earlier builds still occur. It reruns one seed for each
 // violation and returns the runs that fail.
 //
-// A violation is secondary if it was never the first failure in a run. Only first failures get replay files, so without
-// this check, a secondary violation would be forgotten once the failure before it was fixed.
+// A violation is secondary if it was never the first failure in a run. Secondary violations have no replay files.
+// Without this check, we would lose track of them as soon as the first failure was fixed.
 func (s *Store) rerunSecondary(p *Plan) (failed []Recording) {
 	seen := map[string]bool{}
 	for _, t := range slices.Backward(s.totals) {
@@ -137,8 +137,8 @@ func (s *Store) saveOther(run Recording, p *Plan) (*Finding, error) {
 // is not [Reproducible] or the directory already contains filesPerIDMax files with r's ID.
 //
 // File names are derived from the failure ID, so a failure has the same file name in every directory. If the name is
-// taken by an older file that now passes, the new file gets a numeric suffix. The older file is kept because different
-// bugs can share an ID, and it may be the only regression test for one of them.
+// taken by an older file that now passes, the new file gets a numeric suffix. We keep the older file because it may be
+// the only regression test for a different bug with the same ID.
 func (s *Store) ensureFile(r *sim.Result) (name string, err error) {
 	if name, ok := s.files[r.ID()]; ok {
 		return name, nil
@@ -174,9 +174,8 @@ func (s *Store) saveSeed(path string, r *sim.Result) error {
 	return file.Save(path)
 }
 
-// isReplaceable reports whether the Store may write a new replay file at path. It may do so if the existing file
-// contains only a seed or has been deleted. The result is false for an empty path, which denotes a finding without a
-// file.
+// isReplaceable reports whether the Store may write a new replay file at path. This is allowed if the file is missing
+// or contains only a seed. isReplaceable returns false if path is empty, which means that the finding has no file.
 func isReplaceable(path string) bool {
 	if path == "" {
 		return false
@@ -191,8 +190,8 @@ func isReplaceable(path string) bool {
 // saveShrunk shrinks the finding's example run and saves the result in the finding's replay file. It does nothing if
 // the file must not be overwritten; see [isReplaceable].
 //
-// If ctx is cancelled during shrinking, only the seed is saved, so that a later sweep can try again. A partially shrunk
-// run would never be improved, because the Store does not overwrite files that contain draws.
+// If ctx is cancelled, saveShrunk saves only the seed so that a later sweep can try again. Saving a partially shrunk
+// run would prevent a retry, because the Store never overwrites a file that contains draws.
 func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 	if !isReplaceable(f.ReplayFile) {
 		return nil

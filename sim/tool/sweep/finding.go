@@ -30,9 +30,11 @@ type Finding struct {
 	Violations []string `json:"violations,omitempty"` // the IDs of all violations in the runs, sorted
 	Incomplete uint64   `json:"incomplete,omitempty"` // number of runs in which checking was cut short by a limit
 
-	// Replay is the outcome of running ReplayFile on the current build. It is set only for findings that come from a
-	// replay file, which have Runs == 0. Note explains that outcome (see [Replayed.Why]). For a finding carried over
-	// from an earlier build without a file, Note explains why it is still reported.
+	// Replay is the outcome of running ReplayFile on the current build. It is set only if the finding comes from a
+	// replay file, in which case Runs is 0.
+	//
+	// Note explains the replay outcome (see [Replayed.Why]). If a finding from an earlier build has no replay file,
+	// Note explains why the finding is still reported.
 	Replay ReplayState `json:"replay,omitempty"`
 	Note   string      `json:"note,omitempty"`
 
@@ -125,9 +127,9 @@ func (s *Sum) NumFindings() (n int) {
 // Ranked returns findings sorted by importance, starting with the most frequent violation that occurs with a correct
 // server. Findings that no longer reproduce come last.
 //
-// Violations of the "client-determinism" property rank below other violations, however frequent they are, because they
-// are often a side effect. A bug that leaves stale state in a client can break many later runs, and all of those are
-// reported as nondeterminism. A run that fails on its own is a better guide to the bug.
+// Violations of the "client-determinism" property rank below other violations regardless of frequency, because they are
+// often a side effect. If a bug leaves stale state in a client, many later runs may be reported as nondeterministic. A
+// run that fails on its own is more useful for debugging.
 func Ranked(findings []Finding) []Finding {
 	isDeterminism := func(f Finding) bool { return f.Example.Property == adapter.PropertyDeterminism }
 	return slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {

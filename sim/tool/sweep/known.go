@@ -64,9 +64,9 @@ func (s *Sum) Percentage(id string) spec.Percentage {
 // TooFrequent reports whether a known violation occurs much more often than expected, which suggests a new bug with the
 // same ID. The violation must occur in at least ten runs, and at more than three times the rate listed in c.Known.
 //
-// For results merged from several directories, TooFrequent also checks each directory separately, so that low rates
-// elsewhere cannot hide a high rate in one directory. Finally, it checks the total across all builds, because different
-// builds may have been compiled from the same source code.
+// If c merges several directories, TooFrequent also checks each one separately, because the average can hide a high
+// rate in one directory. It checks the total across all builds too, since the builds may come from the same source
+// code.
 func (c *Chunk) TooFrequent(id string) bool {
 	known, stated := c.Known.Percentage(id)
 	exceeds := func(s Sum) bool { return s.Violations[id].Runs >= 10 && s.Percentage(id) > 3*known }
@@ -87,23 +87,21 @@ func (c *Chunk) UnseenKnown() []string {
 
 // acceptedBy reports whether k accepts every violation in every run of f.
 func (f *Finding) acceptedBy(k spec.Known) bool {
-	// Failures detected outside the simulation, such as a worker process crash or a mismatch between two runs, can
-	// never be accepted as known. Such failures do not appear in f.Violations, so rule them out by checking that the
-	// list contains the finding's own ID.
+	// Never accept a failure detected outside the simulation, such as a worker crash or a mismatch between two runs. We
+	// can recognize such a failure because its ID is missing from f.Violations.
 	isNew := func(id string) bool { return !k.Accepts(id) }
 	return slices.Contains(f.Violations, f.Example.ID()) && !slices.ContainsFunc(f.Violations, isNew)
 }
 
-// SetKnown overrides the list of known violations, which [Results.Totals] and [Results.Findings] do not treat as
-// failures.
+// SetKnown overrides the list of known violations. [Results.Totals] and [Results.Findings] do not treat known
+// violations as failures.
 //
-// By default, a violation is known if it was listed by the sweep that found it or by the latest sweep. Adding a
-// violation to the list therefore also affects earlier results. When several directories are merged, earlier results
-// are affected only if the latest sweep in every directory lists the violation.
+// By default, each sweep's own list is combined with the latest sweep's list, so new entries apply retroactively. When
+// several directories are merged, an entry applies retroactively only if the latest sweep in every directory lists it.
 func (r *Results) SetKnown(k spec.Known) { r.known = &k }
 
-// accepted returns the violations to treat as known in a sweep's results, given the list of known violations that the
-// sweep ran with. See [Results.SetKnown] for details.
+// accepted returns the effective list of known violations for a sweep that ran with sweepKnown. See [Results.SetKnown]
+// for details.
 func (r *Results) accepted(sweepKnown spec.Known) spec.Known {
 	if r.known != nil {
 		return *r.known
@@ -117,8 +115,8 @@ func commonKnown(a, b spec.Known) spec.Known {
 	return spec.KnownOf(slices.DeleteFunc(a.Entries(), notInB)...)
 }
 
-// withoutAccepted returns a copy of t that omits findings whose violations were added to the known list after the sweep
-// ran. The affected runs are counted as Pass, or as Unknown if a limit prevented them from being fully checked.
+// withoutAccepted returns a copy of t without the findings that are now listed as known violations. It reclassifies
+// their runs as Pass, or as Unknown if checking was cut short by a limit.
 func (r *Results) withoutAccepted(t Total) *Total {
 	t.Known = r.accepted(t.Known)
 	t.Verdicts = maps.Clone(t.Verdicts)

@@ -10,9 +10,9 @@ import (
 // A lingering finding is one that has no replay file and is carried over to later builds. For example, a failure caused
 // by state leaking between runs has no file, because no single run reproduces it.
 //
-// A new build normally checks earlier findings by replaying their files. A finding without a file cannot be checked
-// this way, and dropping it would let a mere recompilation hide the bug. Instead, the finding is reported until later
-// builds have run as many seeds as the sweep that found it. This gives the failure a fair chance to recur.
+// We normally recheck a finding on a new build by replaying its file. If we dropped findings that have no file,
+// recompiling would be enough to hide a bug. Instead, we keep reporting the finding until later builds have run as many
+// seeds as the original sweep did. This gives the failure a fair chance to recur.
 type lingering struct {
 	finding   Finding  // Build is always set
 	spec      sim.Spec // the original sweep's Spec, with Known cleared

@@ -55,11 +55,11 @@ func (r *Results) HasNightlyID(name string) bool {
 // Totals and findings always cover all nightly runs.
 func (r *Results) SetNightlyID(name string) { r.nightlyIDs = []string{name} }
 
-// latestNightlyIDs returns the IDs of the most recent nightly runs, taking the last ID from each log.
+// latestNightlyIDs returns the IDs of the most recent nightly runs. The result always includes "", which stands for
+// sweeps without an ID.
 //
-// A log can be out of date if its directory missed a run or is no longer used. For example, if one log ends with run A
-// and another contains A followed by B, then A is omitted. The result always includes "", which stands for sweeps
-// without an ID.
+// We take the last ID from each log, skipping logs that are out of date. For example, a log that ends with run A is out
+// of date if another log contains A followed by B. This happens when a directory misses a run or is no longer used.
 func latestNightlyIDs(logs []*Results) []string {
 	var last, followed []string
 	for _, log := range logs {
@@ -167,9 +167,9 @@ func (r *Results) Unfinished() (dirs []string) {
 	return slices.Compact(dirs) // Already sorted by ReadResults.
 }
 
-// Stale returns the directories whose failures may be out of date, in sorted order. These directories contain a failing
-// replay file but were not used by the selected nightly run. The failure is reported until another sweep runs in that
-// directory, even if the bug has been fixed.
+// Stale returns a sorted list of directories whose failures may be out of date. A directory is stale if it contains a
+// failing replay file but was not part of the selected nightly run. Its failures are reported until another sweep runs
+// there, even if the bugs have been fixed.
 func (r *Results) Stale() (dirs []string) {
 	for _, f := range r.Findings() {
 		dir := filepath.Dir(f.ReplayFile)

@@ -25,9 +25,9 @@ const (
 	FailsDifferently ReplayState = "fails differently"
 	// Passes means that a run recorded as passing still passes, as do any fuzzed runs.
 	Passes ReplayState = "passes"
-	// NotReproduced means that a run recorded as failing now passes, and that no random variation of it (fuzzed run)
-	// violates the same property. The bug may be fixed, or these runs may simply no longer trigger it. Any unrelated
-	// failures in the fuzzed runs are listed in [Replayed.Others].
+	// NotReproduced means that the recorded run no longer fails and that fuzzing found no violation of the same
+	// property. Either the bug is fixed or the runs did not trigger it. [Replayed.Others] lists any unrelated failures
+	// found by fuzzing.
 	NotReproduced ReplayState = "no longer reproduces"
 	// Unreadable means that the file cannot be loaded, or is for another client.
 	Unreadable ReplayState = "unreadable"
@@ -51,8 +51,8 @@ type Replayed struct {
 	State ReplayState `json:"state"`
 	Why   string      `json:"why,omitempty"` // explains State when it is not evident from Result
 
-	// Recording is the most relevant run. If State is a failure, it is the run that failed. Otherwise it is the first
-	// entry in Others, if any, or else the passing replay of the file.
+	// Recording is the most relevant run. If State is a failure, it is the run that failed. Otherwise it is Others[0],
+	// or the passing replay if Others is empty.
 	Recording
 	// Others lists unrelated failures found during the replay, one run per failure ID.
 	Others []Recording `json:"others,omitempty"`
@@ -86,14 +86,15 @@ type Recording struct {
 
 // Replay runs f as a regression test. The repeat argument sets [sim.Config.Repeat] for the recorded run.
 //
-// After a change to the client or simulator, the run may diverge from the recording by requesting a draw other than the
-// next one in the file. It then continues with the best-matching recorded draws (see [choice.Replay]).
+// If the client or simulator has changed, the run may request different draws and diverge from the recording. The run
+// then continues with the recorded draws that match best (see [choice.Replay]).
 //
-// If a run that was recorded as failing now passes, the bug is not necessarily fixed: an unrelated change may have
-// caused the run to miss it. Replay therefore tries a bounded, deterministic series of variations, called fuzzed runs.
+// A passing replay does not prove that the bug is fixed, because an unrelated change may have masked it. Replay
+// therefore tries a bounded, deterministic series of variations, called fuzzed runs. The test fails if a fuzzed run
+// violates the recorded property. Other failures are listed in [Replayed.Others].
+//
 // Each fuzzed run reuses f's scenario and some or all of the draws before the divergence, then continues at random. If
-// f records preemptions, half of the fuzzed runs preempt the client at the same code locations. The test fails if a
-// fuzzed run violates the recorded property. Other failures are listed in [Replayed.Others].
+// f records preemptions, half of the fuzzed runs preempt the client at the same code locations.
 //
 // If f records a passing run, it is fuzzed only when the replay diverges. In that case, the test fails if a fuzzed run
 // violates any property.
@@ -140,12 +141,11 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	return r
 }
 
-// ReplayAccepting is like [Session.Replay], but uses the given list of known violations instead of the list stored in
-// f. The State field of the result always shows whether the recorded failure recurs, even if that failure is on the
-// list.
+// ReplayAccepting is like [Session.Replay], but uses the given list of known violations instead of f.Known.
+// [Replayed.State] reports whether the recorded failure recurs, even if it is now a known violation.
 func (s *Session) ReplayAccepting(known spec.Known, f *replay.File, repeat bool) Replayed {
-	// A run stops at the first violation that is not listed as known. Combine both lists, so that an earlier violation
-	// does not stop the run before it reaches the recorded failure.
+	// A run stops at the first new violation. Combine the caller's list with f.Known so that the run gets as far as the
+	// recorded failure.
 	_, unrelated := known.Split([]string{f.ID()})
 	file := *f
 	file.Known = f.Known.Union(unrelated)
@@ -181,9 +181,8 @@ type search struct {
 	file     *replay.File
 	stepsMax int64 // step limit per run
 
-	// kept holds the draws that the replay made before it diverged from the recording. Each fuzzed run reuses some
-	// prefix of these draws. The first draws in a run choose its configuration and fault rates, and those are always
-	// kept.
+	// kept holds the draws that the replay made before it diverged from the recording. It always includes the initial
+	// draws, which choose the configuration and fault rates. Each fuzzed run reuses a prefix of kept.
 	kept []choice.Draw
 
 	runs    int   // number of runs so far
@@ -213,8 +212,8 @@ func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *sear
 	return &search{session: s, file: f, kept: kept, stepsMax: 2*steps + fuzzedStepsMargin}
 }
 
-// run performs fuzzed runs until it finds a failure relevant to the replay file (see failsFile), and returns that
-// failure. It returns nil if the budget runs out first.
+// run fuzzes the replay file and returns a failure that satisfies failsFile. It returns nil if it finds none within the
+// budget.
 func (x *search) run() (failure *Replayed) {
 	for x.hasBudget() {
 		x.runs++
@@ -233,9 +232,8 @@ func (x *search) run() (failure *Replayed) {
 		case x.failsFile(&res):
 			run := x.record(res, c.Source)
 			failure = x.failure(run)
-			// A Locator forces preemptions at specific code locations, but a replay uses only the recorded draws and
-			// may not fail the same way. If the recording does not reproduce the failure, keep looking for one that
-			// does.
+			// Keep searching if the recording does not reproduce the failure. This can happen when a Locator forced the
+			// preemptions, because a replay uses only the recorded draws.
 			if _, steered := c.Source.(*cluster.Locator); !steered || run.File.Expects(res) {
 				return failure
 			}
@@ -280,16 +278,15 @@ func (x *search) hasBudget() bool {
 // Each run reuses some of the draws in x.kept and then continues at random. Successive runs reuse all of the draws, a
 // random prefix, or only the draws that choose the scenario.
 //
-// Shorter prefixes help because the end of x.kept may already differ from the original run. A replay notices a
-// divergence only when a draw has an unexpected label, and many draws share a label. By that point, the run may have
-// missed its chance to trigger the bug.
+// Shorter prefixes help because we may detect a divergence late: we compare only the labels of draws, and many draws
+// share a label. By the end of x.kept, the run may already have missed its chance to trigger the bug.
 func (x *search) fuzzedRun(number int) (seed uint64, c sim.Config) {
 	c = sim.Config{Spec: x.file.Spec, StepsMax: x.stepsMax, FailFast: true, NewClients: true}
 	c.Repeat = property.NeedsRepeat(x.file.Property)
 
-	// If the file contains only a seed, that seed may no longer generate the scenario settings that failed, so try a
-	// different seed on every third run. If the runs may be too long to record, do so on every run, because a failure
-	// could then be saved only as a seed.
+	// For a seed-only file, try a new seed on every third run, because the original seed may now generate different
+	// scenario settings. If the run may be too long to record, always use a new seed, since the seed is all we can
+	// save.
 	if x.file.Seeded && (number%3 == 0 || x.stepsMax > recordableSteps) {
 		return x.file.Seed + uint64(number), c
 	}
@@ -316,17 +313,20 @@ func (x *search) fuzzedRun(number int) (seed uint64, c sim.Config) {
 	return x.file.Seed, c
 }
 
-// targetsMax is the number of recorded preemptions that fuzzed runs focus on, counting back from the end of the file.
-// The last few are the most promising, because the preemption that triggers a race usually occurs shortly before the
-// failure.
+// Fuzzed runs target only the last targetsMax preemptions in a file, because the preemption that triggers a race
+// usually occurs shortly before the failure.
 const targetsMax = 4
 
 // preemptionSource returns a source that preempts the guest at the same code locations as in the recorded run. It
 // resets the given Branch and uses it as the underlying source.
 //
-// The run number selects a strategy. Runs 0 and 1 replay all of the file's draws. Later runs replay only a prefix. They
-// then pick one of the last few recorded locations and preempt the guest in every step that reaches it. Odd-numbered
-// runs ignore the calling function when matching locations, in case that function was renamed.
+// The run number selects a strategy:
+//
+//   - Runs 0 and 1 replay all of the file's draws.
+//   - Each later run replays a prefix of the draws and targets one of the last few recorded locations. It preempts the
+//     guest in every step that reaches the target.
+//
+// Odd-numbered runs ignore the calling function when matching locations, in case the function was renamed.
 func (x *search) preemptionSource(branch *choice.Branch, number int) *cluster.Locator {
 	draws, preemptions := x.file.Draws, x.file.Preemptions
 	l := &cluster.Locator{Recorder: choice.Recorder{Source: branch}, Follow: preemptions, AnyCaller: number%2 == 1}

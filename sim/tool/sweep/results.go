@@ -38,9 +38,8 @@ type Total struct {
 
 // merge adds the results for the given seeds to t, unless t already contains all of those seeds and their failures.
 //
-// If only some of the seeds are already in t, the whole sum is still added, because a sum cannot be split by seed and
-// dropping it would lose failures. The overlapping seeds are then counted twice. This applies to every statistic, so
-// the statistics remain consistent with each other.
+// A sum cannot be split by seed. If it partially overlaps t, we add the whole sum to avoid losing failures. The
+// statistics stay consistent with each other because they all count the overlapping seeds twice.
 func (t *Total) merge(sum *Sum, seeds Ranges) {
 	overlap := t.done.common(seeds)
 	t.Repeated.add(overlap...)
@@ -60,8 +59,8 @@ func (t *Total) merge(sum *Sum, seeds Ranges) {
 type Results struct {
 	totals []*Total // one for each Spec and build
 
-	// current is the plan of the latest sweep. When several directories are merged, it is the first directory's latest
-	// plan, except that current.Known lists only the violations that are known in every directory.
+	// current is the plan of the latest sweep. Merged results use the plan from the first directory, but restrict
+	// current.Known to the entries that all directories share.
 	current Plan
 
 	replayed []Finding   // replay outcomes from each directory's latest sweep
@@ -229,7 +228,7 @@ func (r *Results) Total(p *Plan) *Total {
 func (r *Results) totalOf(c *Chunk) *Total { return r.Total(&Plan{Build: c.Build, Spec: c.Spec}) }
 
 // Totals returns one total per Spec and build, sorted by label. It includes only each directory's latest build and
-// omits findings that are now accepted as known.
+// omits findings for known violations.
 func (r *Results) Totals() (totals []*Total) {
 	for _, stored := range r.totals {
 		if stored.superseded || stored.Seeds == 0 && !r.showsEmpty(stored) {
@@ -252,10 +251,10 @@ func (r *Results) Totals() (totals []*Total) {
 }
 
 // showsEmpty reports whether t, a total with no seeds, should appear in the report. An empty total makes the report
-// fail with "nothing ran", so it is hidden in two harmless cases:
+// fail with "nothing ran", so we hide t in two harmless cases:
 //
-//   - Its sweep no longer needs to finish; see isRequired.
-//   - Another build ran seeds for the same Spec. The empty total may then belong to a shard that had no seeds to run.
+//   - The sweep no longer needs to finish; see isRequired.
+//   - Another build ran seeds for the same Spec, so t may just belong to a shard that had no seeds to run.
 func (r *Results) showsEmpty(t *Total) bool {
 	needsSeeds := func(a attempt) bool { return r.isRequired(a) && a.plan.Build == t.Build && a.plan.Spec == t.Spec }
 	hasSeeds := func(other *Total) bool { return other.Spec == t.Spec && other.Seeds > 0 }
@@ -267,9 +266,8 @@ func (r *Results) hasSeveralBuilds() bool {
 	return slices.ContainsFunc(r.totals, func(t *Total) bool { return !t.superseded && t.Build != r.current.Build })
 }
 
-// fileStillFails reports whether a replay file can still be used to reproduce its finding. It returns false if the file
-// was deleted, or if the file did not fail when a later sweep replayed it. The latter can happen if the file was edited
-// or corrupted.
+// fileStillFails reports whether a replay file still reproduces its finding. It returns false if the file was deleted
+// or did not fail in a later sweep (for example, because it was edited or corrupted).
 func (r *Results) fileStillFails(path string) bool {
 	replayedWithoutFailure := func(f Finding) bool { return f.ReplayFile == path && !f.Fails() }
 	return exists(path) && !slices.ContainsFunc(r.replayed, replayedWithoutFailure)

@@ -44,10 +44,9 @@ const (
 // its stack, runs out of memory or exits, only the worker dies, and the sweep or session reports a violation. Sandboxed
 // clients do not need worker processes and are unaffected.
 //
-// A worker process re-executes the current program with the given arguments and exits when its parent does. In the
-// worker, the first call to Isolate never returns. Instead, it runs the parent's jobs with the adapter it was given.
-// Programs should therefore call Isolate early in main, passing the client that the workers should run. Further calls
-// are safe for sandboxed clients, since those never run in a worker process.
+// Call Isolate early in main, passing the client that the workers should run. Each worker re-executes the current
+// program with args and exits when its parent does. In a worker, the first call to Isolate runs the parent's jobs and
+// never returns. It is safe to call Isolate again for a sandboxed client, which never runs in a worker.
 func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
 	worker.ServeIfWorker(a, cmp.Or(a.StepCPU, defaultStepCPU))
 	go worker.Identity() // Hash the executable now, before a rebuild can replace it.
@@ -100,9 +99,9 @@ func (s *Session) slowdown() int { return max(1, s.runner.Adapter.Cost) }
 // shrinkSteps returns the step budget for one Shrink call, before scaling for the client's speed.
 func (s *Session) shrinkSteps() int { return cmp.Or(s.runner.Adapter.ShrinkSteps, defaultShrinkSteps) }
 
-// budget reduces a step budget for a slow client, so that shrinking or fuzzing takes about as long as it does with the
-// client core. Dividing by the client's full slowdown would overcorrect, because with the core most of the time goes to
-// preparing runs rather than executing steps. The divisor is therefore a quarter of the slowdown.
+// budget scales down a step budget for a slow client, so that shrinking or fuzzing takes about as long as it does with
+// the client core. We divide by only a quarter of the slowdown, because the core's runs spend more time on setup than
+// on executing steps.
 func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.slowdown()/4)) }
 
 // Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid. Panics, crashes and
@@ -136,9 +135,8 @@ func (s showing) Run(seed uint64, c sim.Config) (sim.Result, error) {
 	return s.runner.Show(seed, c, s.onPrint)
 }
 
-// HidesRuns reports whether the user may have missed something because simulations ran in a worker process. This is the
-// case if the worker printed output, which is normally discarded, or if a debugger is attached, since breakpoints do
-// not apply to the worker. [Session.Showing] avoids both problems.
+// HidesRuns reports whether using a worker process may have hidden output or skipped breakpoints. It returns true if
+// the worker printed anything or if a debugger is attached to this process. [Session.Showing] avoids both problems.
 func (s *Session) HidesRuns() bool { return s.runner.HidesRuns() }
 
 // Explore model-checks the session's client on a scope, a configuration small enough to search exhaustively. The

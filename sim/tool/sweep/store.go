@@ -161,8 +161,8 @@ func (s *Store) Begin(p Plan, newSeeds bool) (skip Ranges, err error) {
 		return nil, fmt.Errorf("%s holds results for client %q; use another directory", s.dir, last.ClientName())
 	}
 
-	// Replay the files before logging the plan. A new plan discards replay outcomes from the previous sweep, and
-	// replaying can be slow, so the opposite order would leave those outcomes missing for a long time.
+	// Replay the files first, because logging the plan discards the previous sweep's replay outcomes. Replaying can be
+	// slow, and we don't want the outcomes to be missing in the meantime.
 	entries := []entry{{Plan: &p, At: time.Now().UTC()}}
 	replayed, err := s.runFiles(&p)
 	if err != nil {
@@ -228,13 +228,13 @@ func (s *Store) saveBetterSeeds(c *Chunk) (err error) {
 	return err
 }
 
-// MarkComplete records in the log that the sweep ended normally, because it ran all its seeds or reached its time
-// limit. Until then, [Results.Unfinished] reports the sweep as unfinished.
+// MarkComplete logs that the sweep ended normally: it either ran all its seeds or reached its time limit.
+// [Results.Unfinished] reports the sweep as unfinished until MarkComplete is called.
 func (s *Store) MarkComplete() error { return s.append(entry{Complete: true}) }
 
-// End finishes a sweep by shrinking its findings. Each replay file that contains only a seed is replaced with a shrunk
-// run. The workers argument limits how many findings are shrunk concurrently. If ctx is cancelled, the remaining files
-// are left for a later sweep with the same findings to shrink.
+// End finishes a sweep by shrinking its findings and replacing their seed-only replay files with the shrunk runs. The
+// workers argument limits how many findings are shrunk concurrently. If ctx is cancelled, End skips the remaining
+// findings. A later sweep will shrink them if it reports the same failures.
 func (s *Store) End(ctx context.Context, workers int) error {
 	var g errgroup.Group
 	g.SetLimit(max(1, workers))

@@ -120,9 +120,9 @@ func Run(ctx context.Context, o Options) (*Chunk, error) {
 	return &s.total, cmp.Or(s.commitErr, stopped)
 }
 
-// seedsPerBatch returns the batch size, given how many times slower the client is than the core and how many operations
-// each run performs. An interrupted sweep must wait for the batches in progress, so slow clients and long runs get
-// smaller batches to keep that wait short.
+// seedsPerBatch returns the batch size, given the client's slowdown relative to the core and the number of operations
+// per run. Slow clients and long runs get smaller batches, because an interrupted sweep must wait for its current
+// batches to finish.
 func seedsPerBatch(slowdown, ops int) uint64 {
 	timesLonger := max(1, ops/usualOps)
 	return uint64(max(1, batchSeeds/slowdown/timesLonger))

@@ -2,8 +2,8 @@
 // mutants command builds the worker with the mutants compiled in and runs it as a child process.
 //
 // The worker takes a JSON-encoded [job.Job] as its argument, prints a JSON-encoded [job.Kill], and exits with status 0.
-// If it cannot run the job, it exits with status 1. Any other status indicates a crash that no single seed reproduces:
-// the crash either happened during startup or depended on state left by earlier seeds.
+// If it cannot run the job, it exits with status 1. Any other status means that the worker crashed, either during
+// startup or because of state left by earlier seeds. Such a crash cannot be reproduced from a single seed.
 package main
 
 import (

@@ -65,8 +65,8 @@ func Use(ctx context.Context, kind string, key uint64, use func(dir string) erro
 	return nil
 }
 
-// File returns the contents of a cached file, after calling build to create or update it. If that fails, File retries
-// once in a temporary directory, in case the cache is missing, full or read-only.
+// File calls build to create or update a cached file and returns the file's contents. On failure, it retries once in a
+// temporary directory, in case the cache is missing, full or read-only.
 func File(ctx context.Context, kind string, key uint64, build func(file string) error) (data []byte, err error) {
 	buildIn := func(dir string) (err error) {
 		file := filepath.Join(dir, "output")

@@ -1,5 +1,5 @@
-// Package clientlog reduces a guest's or driver's output to a bounded number of lines that are safe to display, and
-// locates any crash report in that output.
+// Package clientlog collects the output of a guest or driver. It limits the number of lines, makes them safe to
+// display, and finds crash reports.
 package clientlog
 
 import (
@@ -61,8 +61,8 @@ type line struct {
 
 // Add appends one step's output. An unterminated last line is treated as complete.
 //
-// Long output is reduced to 50-line excerpts: one from the beginning, one from the end, and one each from the start of
-// the first and last crash reports.
+// If the output is long, Add keeps only the first and last 50 lines. It also keeps 50-line excerpts of the first and
+// last crash reports.
 func (l *Log) Add(output string) {
 	start := l.count
 	reports, count := findReports(output, start)
@@ -85,8 +85,8 @@ func (l *Log) Add(output string) {
 	l.kept = l.kept[max(0, len(l.kept)-keptMax):]
 }
 
-// findReports returns the line numbers at which the first and last crash reports begin. It also returns the number of
-// non-empty lines in the output. The start argument is the number of the first line.
+// findReports returns the line numbers where the first and last crash reports begin, and a count of the non-empty lines
+// in output. Lines are numbered from start.
 func findReports(output string, start int) (reports []int, count int) {
 	found := func(n int) { reports = append(reports[:min(len(reports), 1)], n) }
 	inStack := false
@@ -132,9 +132,9 @@ func (l *Log) Take() []string {
 // Summary returns up to 75 lines that help explain why the process ended: the start of its crash report with a few
 // lines of context, and the end of the log. Omitted lines in between are replaced by a marker.
 //
-// A crash report is recognized by its first line, such as the header of a Python traceback. The report is not always
-// the last thing printed, because a runtime may wait for other threads before exiting. If the latest output contains no
-// recognizable report, the summary also includes the start of that output.
+// We recognize a crash report by its first line, such as the header of a Python traceback. The report is not always the
+// last thing printed, because a runtime may wait for other threads before exiting. The summary also shows the start of
+// the latest output if no report was found there.
 func (l *Log) Summary() []string {
 	starts := l.reports
 	if len(starts) == 0 || starts[0] < l.stepStart {
@@ -149,8 +149,8 @@ func (l *Log) Summary() []string {
 	return withGaps(shown, shown[0].number)
 }
 
-// withGaps returns the text of each line, inserting a marker wherever lines were omitted. If the first line's number is
-// greater than next, the result begins with a marker.
+// withGaps returns the text of each line, inserting a marker wherever lines were omitted. The next argument is the
+// first line number expected.
 func withGaps(lines []line, next int) (texts []string) {
 	for _, x := range lines {
 		if x.number > next {

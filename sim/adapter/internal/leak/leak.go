@@ -1,5 +1,5 @@
-// Package leak detects resource leaks in a running client while allowing for the resources a correct client may retain.
-// Adapters supply the measurements, so the package is independent of any clock or runtime.
+// Package leak detects resource leaks in a running client. Its limits allow for normal resource use. Adapters supply
+// the measurements, so the package is independent of any clock or runtime.
 package leak
 
 import (
@@ -38,11 +38,11 @@ func (s *Sockets) Closed(conn trace.ConnID) {
 	s.dead = slices.DeleteFunc(s.dead, func(d deadSocket) bool { return d.conn == conn })
 }
 
-// Check returns a violation of [adapter.PropertyLeak] if the client abandoned too many sockets, or nil otherwise. It
-// takes the client's peak number of concurrent calls and its number of node addresses.
+// Check returns a violation of [adapter.PropertyLeak] if the client abandoned too many sockets, or nil otherwise. The
+// calls argument is the peak number of concurrent calls, and addrs is the number of node addresses.
 //
-// The limit grows with both numbers to allow for connection pools. A pool may keep one connection to each address for
-// every concurrent call, and may not notice that a connection is dead until it is reused.
+// To allow for connection pools, the socket limit grows with calls*addrs. A pool may keep that many connections, and
+// may not notice that one is dead until it is reused.
 func (s *Sockets) Check(now trace.Time, calls, addrs int) *trace.Failure {
 	limit := socketsSpare + max(1, calls)*addrs
 	if len(s.dead) <= limit || now-s.dead[limit].endedAt < closeWithin {

@@ -16,9 +16,9 @@ type attempts struct {
 	ended  time.Time // end of the latest attempt
 	paused time.Time // end of the previous attempt
 
-	// stop cancels the acquire's context, to keep a Retry from trying again after a "busy" reply. The simulator sees
-	// all attempts as a single call, and it requires a call to end when the server replies "busy" (rule busy). The
-	// field is nil if the acquire does not use a Retry.
+	// stop cancels the acquire's context so that a Retry gives up after a "busy" reply. The simulator sees all attempts
+	// as a single call, so retrying would violate rule busy in PROTOCOL.md. stop is nil if the acquire does not use a
+	// Retry.
 	stop context.CancelCauseFunc
 }
 
@@ -55,8 +55,8 @@ func (p *process) traceRequest(ctx context.Context, op, _ string) func(string, e
 	}
 }
 
-// check verifies that a completed acquire made neither too many nor too few attempts, given its limits and the error it
-// returned. The result describes the problem, or is "" if there is none.
+// check verifies that a completed acquire stayed within its retry limits and did not give up early. It returns a
+// description of the problem, or "" if there is none.
 func (t *attempts) check(ctx context.Context, maxAttempts int, wait time.Duration, err error) string {
 	switch {
 	case t.count == 0 || t.ended.IsZero():

@@ -87,9 +87,8 @@ func (g *grant) enter(do func(body) (client.Ending, error)) (ok bool, err error)
 		letGo()
 		ending := <-ended
 		if unreleased {
-			// The call to Do did not release the lock, and requireRelease has reported that. Sleep so that this
-			// function returns in a later step. Otherwise the simulator's less helpful report (that a release failed
-			// for no reason) would take precedence.
+			// requireRelease has already reported that Do kept the lock. Sleep until a later step so that the simulator
+			// does not mask that report with a vaguer one about a failed release.
 			time.Sleep(time.Millisecond)
 		}
 		return ending
@@ -160,8 +159,8 @@ func (g *grant) release(ctx context.Context) trace.Outcome {
 	watch, stop := g.monitor.watch(g.id())
 	defer stop()
 
-	// Usually, let the callback return so that Do releases the lock. Occasionally, release it explicitly while the
-	// callback is still running.
+	// We usually let the callback return so that Do releases the lock. Sometimes we release the lock ourselves while
+	// the callback is still running.
 	if g.leave != nil && !g.oneIn("own-release", 4) {
 		ending = g.endBody(watch)
 	} else {

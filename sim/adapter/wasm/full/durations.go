@@ -10,9 +10,8 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// shortfalls is used to test how the client rounds durations. Each wait or lease starts as a whole number of seconds
-// and is reduced by one of these amounts before the client sees it. A correct client rounds it back up to the original
-// value.
+// shortfalls lists amounts that we subtract from waits and leases to test rounding. The original durations are whole
+// seconds, so a correct client restores them by rounding up.
 var shortfalls = [...]time.Duration{
 	0,                             // catches rounding up a value that is already exact
 	time.Nanosecond,               // catches truncating to seconds
@@ -38,8 +37,8 @@ type tag struct {
 	lease time.Duration
 }
 
-// A budget tracks the wait time shared by all attempts of one call. The client starts timing the wait at some point
-// after the call begins and before the first attempt reaches the core.
+// A budget tracks the wait time shared by all attempts of one call. We do not know exactly when the client starts its
+// timer, so we record the earliest and latest possible times (called and first).
 type budget struct {
 	client.AcquireOptions // as requested by the caller
 
@@ -79,9 +78,8 @@ func (m *monitor) checkDurations(in *demux.Input) {
 // checkWait verifies that each attempt requests the caller's remaining wait time. The simulator cannot check this
 // precisely, because it must also accept clients that round a wait down instead of up.
 func (m *monitor) checkWait(in *demux.Input, b *budget) {
-	// Accept a range of values, because preemption or a late timer can delay an attempt after the client computes the
-	// remaining wait. The lower bound subtracts all the time since the call began. The upper bound subtracts only the
-	// time that had certainly passed when the client did the computation.
+	// We do not know exactly when the client computed the remaining wait, because preemption or a late timer may have
+	// delayed the attempt. Accept any value that it could have computed.
 	now := time.Now()
 	least, most := b.Wait-now.Sub(b.called), b.Wait
 	attempt := "an acquire"

@@ -19,7 +19,7 @@
 //   - A release proceeds even if its context is already done.
 //   - With TLS, the client accepts a node's certificate if and only if it is valid for that node.
 //   - No resources accumulate during a run or outlive Close.
-//   - Close returns an error if and only if it abandoned a release, as far as the core's inputs and results reveal.
+//   - Close returns an error if and only if it abandoned a release; see releaseTracker.
 //   - No log record or error contains the secret.
 package main
 

@@ -58,9 +58,8 @@ type watch struct {
 	result demux.Effect // zero if no release has completed
 }
 
-// writesMax limits the length of monitor.writes. If a connection ends before a write reaches the transport, the write's
-// entry is never removed, so the list could grow forever. All other entries are removed promptly, so it is safe to drop
-// the oldest one when the list is full.
+// writesMax limits the length of monitor.writes. An entry leaks if its connection ends before the write reaches the
+// transport. All other entries are short-lived, so we can safely drop the oldest entry at the limit.
 const writesMax = 256
 
 // A decision is the result of an acquire.

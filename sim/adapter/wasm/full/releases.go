@@ -9,8 +9,8 @@ import (
 // A releaseTracker determines whether Close gave up on a lock that it should have released. The core reports this in
 // Effect.Unreleased, but the tracker works it out independently by watching calls and their results.
 //
-// The exception is orphaned grants, which belong to no call. If there may be any, the tracker trusts Effect.Unreleased.
-// That field is checked separately, in runs that simulate the core alone.
+// The tracker cannot follow orphaned grants, which belong to no call. When orphans are possible, it falls back on
+// Effect.Unreleased. Simulations of the core alone verify that field.
 type releaseTracker struct {
 	calls    map[demux.OpID]demux.Input // the acquires and releases that the core has not completed
 	promised map[grantID]bool           // grants that Do has yet to release

@@ -83,9 +83,8 @@ func (n *tlsNodes) nameOf(addr string) string {
 	return addr
 }
 
-// config returns a server configuration with a valid certificate for the given name. To keep runs fast, TLS 1.3 is used
-// for at most the first handshake in each process. Later handshakes use TLS 1.2, which can resume a session without
-// slow public-key operations.
+// config returns a server configuration with a valid certificate for the given name. Only a process's first handshake
+// may use TLS 1.3. The rest use TLS 1.2, which is faster because it can resume a session without public-key operations.
 func (n *tlsNodes) config(name string) *tls.Config {
 	config := n.configs[name]
 	if config == nil {
@@ -148,9 +147,8 @@ func (n *tlsNodes) accept(conn net.Conn, name string, fails bool) (*tls.Conn, er
 		if hello.ServerName != name {
 			fail(n.env, adapter.PropertyReports, "the client expects the certificate of another name than the node's",
 				"it expects "+hello.ServerName, "the node is "+name)
-			// The client is about to reject the certificate and disconnect. Sleep so that this happens in a later step.
-			// Otherwise the simulator's less helpful report (that a connection was closed for no reason) would take
-			// precedence over the failure above.
+			// The client is about to reject the certificate and disconnect. Sleep until a later step so that the
+			// simulator does not mask the failure above with a vaguer one about a closed connection.
 			time.Sleep(time.Millisecond)
 		}
 		return config, nil
@@ -190,9 +188,8 @@ type pipeConn struct {
 	net.Conn
 	in  *io.PipeReader
 	out *io.PipeWriter
-	// buffered wraps the incoming pipe with a buffer large enough for any handshake write. A write to a pipe blocks
-	// until all of it is read, so without the buffer, the two sides would deadlock if one sent an alert while the other
-	// was still writing.
+	// buffered reads from the incoming pipe and is large enough for any handshake write. Pipes are synchronous, so
+	// without a buffer the two sides would deadlock if one sent an alert while the other was writing.
 	buffered *bufio.Reader
 }
 

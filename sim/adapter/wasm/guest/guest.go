@@ -38,10 +38,10 @@ type Client struct {
 	// CheckLeaks fails the run if a connection, goroutine or timer outlives Close, or if sockets or goroutines
 	// accumulate while the client is running. It does not detect memory leaks.
 	//
-	// Goroutines are counted occasionally, after the client has been idle for longer than any timeout, wait or lease.
-	// The first count sets the baseline. The client may add 2 goroutines for each concurrent call, key, address and
-	// unreleased grant. One further increase of any size is ignored, to allow for lazy initialization. Beyond that, 6
-	// or more extra goroutines count as a leak.
+	// The simulator occasionally leaves the client idle for longer than any timeout, wait or lease, and then counts its
+	// goroutines. The first count is the baseline. The client may add 2 goroutines for each concurrent call, key,
+	// address and unreleased grant. To allow for lazy initialization, the count may also jump once by any amount.
+	// Beyond that, 6 or more extra goroutines are a leak.
 	//
 	// A socket is considered abandoned if it is still open 10 s after its connection ends. The client may have 8
 	// abandoned sockets, plus one per address for each concurrent call. Any more count as a leak.
@@ -61,8 +61,9 @@ type Grant struct {
 	Release func(ctx context.Context) trace.Outcome
 }
 
-// Explain records why a call ended as it did, according to the client, so that the simulator can verify the cause. Call
-// Explain before [Client.Acquire] or [Grant.Release] returns, and pass that call's context or one derived from it.
+// Explain records the cause that the client gave for a call's outcome, so that the simulator can verify it. Explain
+// must be called before [Client.Acquire] or [Grant.Release] returns. ctx must be that call's context or derived from
+// it.
 func Explain(ctx context.Context, cause trace.Cause) {
 	if reported, ok := ctx.Value(causeKey{}).(*trace.Cause); ok {
 		*reported = cause
@@ -95,9 +96,8 @@ type Env struct {
 	sockets leak.Sockets
 }
 
-// Main hands control to the simulator and never returns. It calls the start function once in each client process to
-// create the client. That function may dial and block; the workload's calls wait until it returns. If it returns an
-// error, the client cannot be tested.
+// Main hands control to the simulator and never returns. Each client process calls start once to create its client. The
+// start function may dial and block; the workload waits for it. If start returns an error, the client cannot be tested.
 //
 // The traits should describe only the client itself. They need not allow for delays caused by preemption or
 // [Env.Yield], because the simulator accounts for those.

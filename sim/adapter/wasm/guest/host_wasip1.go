@@ -53,8 +53,8 @@ func boot() {
 
 // step tells the program that a message of the given size is ready, and waits until the program has handled it.
 //
-// The work happens on other goroutines so that this goroutine's stack never grows and moves. Restoring the memory
-// snapshot does not restore the stack pointer, so the stack must stay where it was when the snapshot was taken.
+// This goroutine's stack must never move, because restoring the memory snapshot does not restore the stack pointer.
+// Growing the stack would move it, so we do the work on other goroutines.
 //
 //go:wasmexport ticketing_step
 func step(size uint32) {
@@ -62,8 +62,7 @@ func step(size uint32) {
 	<-stepEnds
 }
 
-// receive ends the current step and returns the message that begins the next. The message is valid until that step
-// ends.
+// receive ends the current step and waits for the next message. The result is valid until the next call to receive.
 func receive() []byte {
 	stepEnds <- struct{}{}
 	size := int(<-stepBegins)
@@ -101,9 +100,9 @@ func awaitIdle() (timerSet bool) {
 // seedRuntime reseeds the random number generators behind select, map iteration and math/rand. Otherwise all processes
 // would generate the same numbers, because they start from the same snapshot.
 //
-// The runtime has no way to set a seed, so seedRuntime uses the seed to advance the runtime's global generator instead.
-// For each hex digit of the seed, it discards that many values and has the generator reseed itself. It then
-// reinitializes the current thread's generators from the global one.
+// The runtime has no way to set a seed, so we advance its global generator instead. For each hex digit d of the seed,
+// we discard d values and make the generator reseed itself. Finally, we reinitialize the current thread's generators
+// from the global one.
 func seedRuntime(seed uint64) {
 	for range 16 {
 		for range seed % 16 {

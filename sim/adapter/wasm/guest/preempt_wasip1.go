@@ -43,9 +43,8 @@ func preempt(closure unsafe.Pointer) unsafe.Pointer {
 	return closure
 }
 
-// interruptsLibrary reports whether the goroutine with the given stack is in the middle of an operation in this
-// package. Such a goroutine must not be preempted, because this package uses no locks. The case arises when the package
-// calls back into client code, for example when Dial calls a method on a client-defined context.
+// interruptsLibrary reports whether stack shows a call into this package that is still in progress. For example, Dial
+// may be calling a method on a client-defined context. Preemption is unsafe there because this package uses no locks.
 func interruptsLibrary(stack []uintptr) bool {
 	for _, pc := range stack {
 		name, ours := strings.CutPrefix(runtime.FuncForPC(pc-1).Name(), thisPackage)

@@ -71,8 +71,8 @@ func (s *search) zeroByName() {
 // thin tries to remove some occurrences of a fault by zeroing the draws with the given name. It zeroes half of the
 // nonzero draws at a time, then a quarter, and so on down to single draws.
 //
-// It is a shortcut for faults that are injected very often. [search.spans] also zeroes single draws eventually, but
-// with a slow client the step budget would run out first.
+// This pass saves time when a fault is injected very often. [search.spans] would eventually zero the same draws, but a
+// slow client would exhaust the step budget first.
 func (s *search) thin(name string) {
 	for size := (len(s.nonzero(name)) + 1) / 2; size > 0; size /= 2 {
 		for to := len(s.nonzero(name)); to > 0 && !s.stopped(); to = min(to-size, len(s.nonzero(name))) {

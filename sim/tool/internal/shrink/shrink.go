@@ -160,9 +160,8 @@ func (s *search) try(draws []choice.Draw) bool {
 
 // consider runs one simulation and keeps its recording if it is the smallest failing run so far.
 //
-// It reports whether the run is a good starting point for further attempts, even if it was not kept. To qualify, the
-// run must fail without needing more kinds of faults than the smallest run does; see size.compareFaults for the exact
-// comparison.
+// It reports whether the run is a good starting point for further attempts, even if it was not kept. A failing run
+// qualifies if its faults are at least as simple as those in the best run (see size.compareFaults).
 func (s *search) consider(src choice.Source, stepsMax int64) bool {
 	if s.stopped() {
 		return false

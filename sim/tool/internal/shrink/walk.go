@@ -12,9 +12,9 @@ const longRun = 200
 // walk looks for smaller failing runs that cannot be reached by editing the recording. It performs a random walk over
 // scenario settings: each attempt changes the settings slightly and runs a new random simulation.
 //
-// If that simulation fails, the walk continues from the changed settings, so settings that are irrelevant to the
-// failure gradually disappear. The simulation may be somewhat longer than the smallest failing run so far, because that
-// run was usually short by luck and is hard to match.
+// If that simulation fails, the walk keeps the change. Over time, this removes settings that are irrelevant to the
+// failure. We let each simulation take somewhat more steps than the best run, because the best run is usually a lucky
+// outlier.
 //
 // The walk ends after the given number of attempts without progress, or once it uses most of the remaining budget.
 func (s *search) walk(attempts int) {
@@ -74,8 +74,8 @@ func (s *search) nextPrefix(current []choice.Draw) []choice.Draw {
 	return s.candidate
 }
 
-// nextNames chooses which faults and other random events to enable in the walk's next run, and appends their names to
-// the names slice. It usually chooses from the active slice, which lists the events in the smallest failing run so far.
+// nextNames chooses the faults and other random events to enable in the walk's next run and appends them to names. It
+// usually picks a subset of the active events (those that occur in the best run).
 func (s *search) nextNames(names, active []string) []string {
 	switch s.below(8) {
 	case 0, 1, 2:

@@ -18,16 +18,15 @@ import (
 // package explore calls workers (see Options.Workers) are called searchers here.
 //
 // The first searcher calls Options.Stop about every thousand steps; each call is a poll. A search with one searcher is
-// deterministic, so the number of polls so far can be used to find the same point in a rerun.
+// deterministic, so a given poll count identifies the same point in every rerun.
 
 // An exploreJob holds the arguments to Runner.Explore.
 type exploreJob struct {
 	Scope   sim.Spec
 	Options explore.Options // callbacks are not transmitted
 
-	// TraceFrom is the number of progress reports (polls) after which the worker starts tracing, so that the parent can
-	// locate a crash. While tracing, the worker notifies the parent whenever control enters or leaves the client. It
-	// also sends the current search path before each call into the client.
+	// TraceFrom is the number of polls after which the worker starts tracing. Tracing lets the parent locate a crash:
+	// the worker reports whenever control enters or leaves the client, and sends the current search path on each entry.
 	TraceFrom int
 }
 
@@ -108,9 +107,9 @@ func (e *searchEnd) isOutOfMemory(traced bool) bool {
 	case traced: // A single huge allocation in the client produces the same error.
 		return !e.inClient
 	}
-	// An allocation failed, but without tracing there is no telling whether the client made it. If the search had
-	// stored many states, assume that they used up the memory, since a rerun would be slow. Otherwise treat the failure
-	// as an ordinary crash, so that the search is rerun with tracing.
+	// An allocation failed, and without tracing we cannot tell whether the client is to blame. A large search would be
+	// slow to rerun, so assume that its states used up the memory. For a small search, report an ordinary crash, which
+	// triggers a rerun with tracing.
 	return stateBytesMax*uint64(e.lastPoll.States) > stepHeapMax
 }
 
@@ -118,9 +117,9 @@ func (e *searchEnd) isOutOfMemory(traced bool) bool {
 func (e *searchEnd) crashReport() explore.Report {
 	var res sim.Result
 	if e.crash.hang && !e.inClient && !e.crash.simulatorTimeout {
-		// The heap limit was exceeded while simulator code was running, but the likely cause is a memory leak in the
-		// client. The visited states cannot be the cause, because the limit grows to accommodate them. With a slow
-		// leak, any allocation can be the one that exceeds the limit, so the stack trace is irrelevant and is omitted.
+		// We hit the heap limit in simulator code, but the likely cause is a memory leak in the client. (The limit
+		// already allows for the visited states.) Omit the stack trace, because a slow leak can make any allocation
+		// exceed the limit.
 		leak := crash{hang: true, reason: "the search runs out of memory"}
 		leak.setFailure(&res, blameClient)
 	} else {
@@ -177,9 +176,9 @@ const stateBytesMax = 32
 // A violation or limit may stop the first searcher before it reaches S. It then blocks waiting for the hung searcher to
 // exit, which the watchdog also detects.
 func (s *server) explore(j *exploreJob) (r reply) {
-	// ServeIfWorker tuned the runtime for one simulation at a time and a small heap. A search instead needs one thread
-	// per goroutine, and its set of visited states can grow very large. Remove the memory limit, and collect garbage
-	// more often so that it does not take up much of the heap.
+	// ServeIfWorker tuned the runtime for one simulation at a time and a small heap. A search needs one thread per
+	// searcher, and its visited set can grow very large. Remove the memory limit, and run the GC more often to keep
+	// garbage from piling up.
 	runtime.GOMAXPROCS(j.Options.Workers)
 	debug.SetMemoryLimit(math.MaxInt64)
 	debug.SetGCPercent(50)

@@ -55,9 +55,9 @@ type outcome struct {
 	killed bool   // a signal killed the process during a search
 }
 
-// do runs a job, starting the process if necessary. It calls the handle function for each message that arrives before
-// the final reply, and abandons the job if the function returns false. The function may be nil if the job sends only a
-// reply. Any returned error wraps ErrProcess.
+// do runs a job, starting the process if necessary. It calls handle for each message that arrives before the final
+// reply. If handle returns false, the job is abandoned. handle may be nil if the job sends only a reply. Any returned
+// error wraps ErrProcess.
 //
 // If a signal kills the process, the job is retried and its messages are delivered again from the start. Model-checking
 // jobs are not retried, because they were most likely killed for using too much memory and would be killed again.

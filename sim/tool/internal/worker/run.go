@@ -63,9 +63,9 @@ func newRunJob(seed uint64, c sim.Config) (runJob, error) {
 		return runJob{}, errors.New("worker: this kind of source cannot be sent to a worker process")
 	}
 
-	// The worker draws from a copy of the source, but the caller may inspect the original after the run, for example to
-	// read the draws from a Recorder. To keep the original up to date, have the worker send back every draw. This takes
-	// longer than the run itself, so skip it for a Branch, which has no state worth inspecting.
+	// The worker draws from a copy of c.Source. Have it send back every draw to keep the original up to date, since the
+	// caller may inspect the source (a Recorder, for example) afterward. Sending draws takes longer than the run
+	// itself, so don't bother for a Branch, which has no state worth inspecting.
 	_, isBranch := c.Source.(*choice.Branch)
 	j.SendDraws = !isBranch
 	return j, nil

@@ -96,9 +96,9 @@ func (r *Runner) Show(seed uint64, c sim.Config, onPrint func(trace.LogLine)) (_
 	return r.runHere(seed, c), nil
 }
 
-// HidesRuns reports whether the user may have missed something because simulations ran in a worker process. This is the
-// case if the worker printed output, which is normally discarded, or if a debugger is attached, since breakpoints do
-// not apply to the worker. [Runner.Show] avoids both problems.
+// HidesRuns reports whether r uses a worker process that gets in the way of debugging. This happens if the worker
+// prints output, which is normally discarded. It also happens under a debugger, because breakpoints do not apply to the
+// worker. [Runner.Show] avoids both problems.
 func (r *Runner) HidesRuns() bool { return r.process != nil && (r.process.hasPrinted || Debugged()) }
 
 // runHere runs a seed in this process, converting simulator panics and adapter errors to results. c.Spec must be

@@ -125,9 +125,8 @@ func (s *server) runConfig(j *runJob) sim.Config {
 		send = s.sendNow
 	}
 
-	// Number the header, event and draw messages, so that the parent can skip the ones it has already seen when it
-	// reruns a crashed job. The rerun also sends tracing messages, but these are not numbered, so the numbers match in
-	// both runs.
+	// Give each Header, Event and Draw message an index, so that the parent can skip duplicates when it reruns a
+	// crashed job. Tracing messages get no index, because only the rerun sends them.
 	index := 0
 	sendNumbered := func(m message) {
 		index++

@@ -23,9 +23,8 @@ type causeIndex struct {
 	stepInput int // first event in the step that is not a client output
 	lastReply int // the latest reply that any client read
 
-	// recentStart is the number of the earliest event that the client may still be reacting to. Some clients are
-	// allowed to react after a delay, so the event can be in an earlier step. For all other clients, recentStart equals
-	// stepStart.
+	// recentStart is the number of the earliest event that the client may still be reacting to. It equals stepStart
+	// unless the client is allowed to react after a delay.
 	recentStart int
 }
 
@@ -204,9 +203,9 @@ func (x *causeIndex) replyTo(e *trace.Event) int {
 	return cmp.Or(byOwner, byToken)
 }
 
-// recentLoss looks for a lost connection that could explain a call's outcome. If the connection that carried the
-// request ended recently, it returns the number of the event that ended it. Otherwise it returns 0. The frame argument
-// is the number of the event that last wrote the request, or 0 if it was never written.
+// recentLoss looks for a lost connection that could explain a call's outcome. It returns the number of the event that
+// ended the request's connection, or 0 if the connection did not end recently. The frame argument is the event number
+// of the request's latest write, or 0 if the request was never written.
 func (x *causeIndex) recentLoss(e *trace.Event, frame int) int {
 	end := x.get(lastConnEnd, e.Client, x.ids[subject{lastFrame, e.Client, uint64(e.Op)}])
 	if frame == 0 {

@@ -24,9 +24,9 @@ func (r *Recorder) explain(res *sim.Result) {
 	r.markExcerpt(res)
 }
 
-// plainEvidence builds the evidence for a failure that has a description but does not point to a specific event. It
-// links the first line of the description to the most likely event (see locate). If the client read several replies at
-// once, any of them could be the cause, so all of them are included.
+// plainEvidence builds the evidence for a failure that has a description but no specific event. It links the first line
+// of the description to the most likely event (see locate). If the client read several replies together, we include
+// them all, since any one could be the cause.
 func (r *Recorder) plainEvidence(res *sim.Result) (evidence []Evidence) {
 	for _, text := range res.Evidence {
 		evidence = append(evidence, Evidence{Text: text})
@@ -216,8 +216,8 @@ func (r *Recorder) findLast(last int, match func(*trace.Event) bool) int {
 // historyEvidence builds the evidence for a history that is not linearizable. It lists the event at which each of the
 // conflicting operations returned, followed by the checker's explanation.
 //
-// Releases that the client sends in the background may never get a reply. For these, it lists the request instead,
-// unless the reply itself caused the violation.
+// A background release may never get a reply, so we list its request instead, unless the reply itself caused the
+// violation.
 func (r *Recorder) historyEvidence(res *sim.Result) []Evidence {
 	h := r.History()
 	violations := checker.Check(h).Violations

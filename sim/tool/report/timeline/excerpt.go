@@ -73,9 +73,8 @@ func (r *Recorder) markExcerpt(res *sim.Result) {
 	}
 }
 
-// markDiffering helps explain a nondeterministic run, given the events that differed when the run was repeated. It
-// extends the excerpt with the call that each event belongs to and the dial that opened its connection. Both are found
-// by searching backward from the given event number.
+// markDiffering adds context for the events that differed when a nondeterministic run was repeated. For each event, it
+// marks the associated call and dial, searching backward from the given event number.
 func (r *Recorder) markDiffering(differing []trace.Event, last int) {
 	for _, d := range differing {
 		r.implicateCall(last, d.Client, d.Op)
@@ -87,8 +86,8 @@ func (r *Recorder) markDiffering(differing []trace.Event, last int) {
 
 // mark adds the events with the given numbers to the excerpt. Zeros are ignored.
 //
-// If an event is the client reading a reply, mark also adds the event that wrote the reply, because that shows whether
-// the reply was forged. If the reply arrived in pieces, the earlier partial read is added too.
+// For a ReplyRead event, mark also adds the matching write, which shows whether the reply was forged. If the reply
+// arrived in pieces, mark adds the earlier partial read too.
 func (r *Recorder) mark(numbers ...int) {
 	for _, n := range numbers {
 		if n == 0 {
@@ -129,9 +128,8 @@ func (r *Recorder) implicateLifecycles(events, cited []*Event, f *trace.Failure)
 			related = e.Causes
 		}
 		for _, n := range related {
-			// If the failure does not say in which step the related event happened, findRelated had to guess, and may
-			// have picked an event from an unrelated call. In that case, accept a client event only if its owner ID
-			// matches the offending event's.
+			// If f.RelatedStep is unset, findRelated had to guess and may have picked an event from the wrong call. In
+			// that case, accept a client event only if it has the same owner as the offending event.
 			o := r.event(n)
 			if f == nil || f.RelatedStep != 0 || o.Node != "" || o.Owner != "" && o.Owner == first.Owner {
 				o.lifecycles.implicate()
@@ -157,8 +155,8 @@ func (r *Recorder) implicateLifecycles(events, cited []*Event, f *trace.Failure)
 	}
 }
 
-// implicateCall flags a call as involved in the violation. Operation IDs are reused, so it searches backward from the
-// given event number for the client's most recent call with that ID. It does nothing if op is 0.
+// implicateCall flags a call as involved in the violation. It does nothing if op is 0. Operation IDs are reused, so we
+// pick the client's latest matching call, searching backward from the given event number.
 func (r *Recorder) implicateCall(last int, client int16, op trace.OpID) {
 	n := r.findLast(last, func(e *trace.Event) bool { return isCall(e.Kind) && e.Client == client && e.Op == op })
 	if op != 0 && n > 0 {

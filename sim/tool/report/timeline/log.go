@@ -35,8 +35,8 @@ func (r *Recorder) Log(line trace.LogLine) {
 	}
 }
 
-// limitLog bounds the memory used by client logs. It counts the events that are log lines and trims the log after every
-// [LogLinesMax] lines, so the log never grows beyond twice that size.
+// limitLog bounds the memory used by client logs. It trims the log every [LogLinesMax] lines, so the log never holds
+// more than 2*LogLinesMax lines.
 func (r *Recorder) limitLog(e *trace.Event) {
 	if e.Kind != trace.ClientLogged {
 		return

@@ -31,9 +31,8 @@ func (c *Connection) stream(toNode bool) *stream {
 	return &c.replies
 }
 
-// trackMessage follows a message from sender to receiver. It creates a Message when an event writes one, and updates it
-// when a later event reads it. n is the event's number. The result is nil if the event does not involve a known
-// message.
+// trackMessage creates a Message for a write event, or updates the existing Message for a read event. It returns nil if
+// e does not involve a known message. The argument n is e's event number.
 func (r *Recorder) trackMessage(e *trace.Event, c *Connection, n int) *Message {
 	t := &r.timeline
 	s := c.stream(e.Kind != trace.ReplyWritten && e.Kind != trace.ReplyRead)

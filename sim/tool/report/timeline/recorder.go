@@ -256,8 +256,8 @@ func (r *Recorder) observe(raw trace.Event) {
 		r.trackArrival(e, c)
 	case e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease:
 		// The same token can be released twice on one connection: once by a caller, and once by the client itself to
-		// clean up an orphaned grant. The client sends its own releases first (rule order), so do not attribute the
-		// first frame to the caller.
+		// clean up an orphaned grant. Attribute the first frame to the client, which sends its own releases first (see
+		// rule order in POLICY.md).
 		if x.get(lastOrphan, e.Client, e.Token) > 0 && !slices.Contains(c.orphans, e.Token) {
 			c.orphans = append(c.orphans, e.Token)
 			e.Op = 0

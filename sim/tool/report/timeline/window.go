@@ -59,9 +59,9 @@ func (e *stamped) isArrival() bool {
 	return e.Kind == trace.BytesArrived || e.Kind == trace.BytesReceived
 }
 
-// evict frees space by dropping the oldest quarter of w.earlier. It spares events whose acquire, grant or connection is
-// still active, because these can be relevant no matter how old they are. To ensure that space is freed, at most half
-// of the candidate events are spared.
+// evict drops events from the oldest quarter of w.earlier. It keeps events whose acquire, grant or connection is still
+// active, because they may be relevant regardless of age. To ensure that it frees space, it keeps at most earlierMax/8
+// such events.
 func (w *window) evict() {
 	const quarter = earlierMax / 4
 	index := newLifecycleIndex()

@@ -62,8 +62,8 @@ func (p *Process) dial(id trace.ConnID, addr string) {
 // write offers data to the network and returns the number of bytes accepted, or -1 if the connection is closed or
 // broken. It also returns how long the sending thread should pause afterward.
 //
-// All bytes accepted on a connection in one step are merged into a single Write effect. The effect is emitted even if
-// no bytes were accepted, because the simulator answers it with a Wrote input, which tells the process to try again.
+// All bytes accepted on a connection in one step are merged into a single Write effect. We emit the effect even if it
+// is empty, because the process waits for the resulting Wrote input before trying again.
 func (p *Process) write(id trace.ConnID, data []byte) (n int, pause trace.Time) {
 	c := p.conns[id]
 	if c == nil || c.closed || c.broken {

@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// publish copies the library into an in-memory file that lasts until this process exits, and returns a path that
-// descendants can load it from. Unlike a cache file, the copy cannot be deleted or corrupted during a sweep, and its
-// path never contains spaces or colons, which LD_PRELOAD treats as separators.
+// publish copies the library into an in-memory file and returns its path. Descendants can load the file until this
+// process exits. Unlike a cache file, it cannot be deleted or corrupted during a sweep. Its path is also free of spaces
+// and colons, which LD_PRELOAD treats as separators.
 func publish(code []byte) (path string, err error) {
 	fd, err := unix.MemfdCreate(libraryName, unix.MFD_CLOEXEC)
 	if err != nil {

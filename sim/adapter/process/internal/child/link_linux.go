@@ -216,9 +216,8 @@ func (l *link) close() {
 	}
 }
 
-// reap waits for the remaining members of a killed process group. This process is a subreaper, so they become its
-// children when their parents die. Without this cleanup, every run would leave a zombie behind in a container that has
-// no init process.
+// reap waits for the remaining members of a killed process group. As a subreaper, we inherit these processes when their
+// parents die. In a container with no init process, skipping this cleanup would leave a zombie after every run.
 func reap(group int) {
 	for {
 		if _, err := unix.Wait4(-group, nil, 0, nil); err != nil && err != unix.EINTR {

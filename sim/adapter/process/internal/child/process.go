@@ -47,9 +47,11 @@ type Output struct {
 	Stderr  string           // everything written to stderr, up to 16 MiB
 }
 
-// A Process is a program running in virtual time. It runs only while one of its methods is executing, and it is not
-// safe for concurrent use. Times are relative to the start of the process. If time moves backward, the process's clock
-// stands still. After an error, all further steps fail.
+// A Process is a program running in virtual time. It runs only during method calls and is not safe for concurrent use.
+// After an error, all further steps fail.
+//
+// Times are relative to the start of the process. Its clock never goes backward, even if the caller passes an earlier
+// time.
 //
 // If an external signal kills the program, it is transparently restarted and restored to the same state.
 type Process struct {

@@ -7,10 +7,9 @@ import (
 	"time"
 )
 
-// This file restarts processes that are killed by an external signal, such as one from the kernel's OOM killer. Such a
-// signal is not the client's fault and need not affect the run: the program is deterministic, so replaying the same
-// inputs brings a new process to the same state. If the new process dies at the same point, the program itself caused
-// the signal.
+// This file restarts processes that are killed from outside, for example by the kernel's OOM killer. That is not the
+// client's fault and should not affect the run. The program is deterministic, so we can restore its state by replaying
+// its inputs in a new process. If the new process dies at the same point, the program itself is to blame.
 
 const (
 	// deathsMax is how many times a process may be killed between two of its messages before the simulator gives up.

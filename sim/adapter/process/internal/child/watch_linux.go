@@ -70,8 +70,8 @@ func (w *watchdog) check() error {
 	return nil
 }
 
-// explainBlock uses procfs to describe why a process group is blocked. One possible cause is a program that runs
-// without the preload library. That program may be a child of the shell, so every process in the group is inspected.
+// explainBlock uses procfs to describe why a process group is blocked. It inspects every process in the group, because
+// a child of the shell may be running without the preload library.
 func (w *watchdog) explainBlock() error {
 	var waits []string
 	_, threads := sampleGroup(w.group)

@@ -17,8 +17,10 @@ import (
 const numberMax = 3_600_000
 
 // ParseReady parses a driver's first line: the word "ready" followed by traits in any order. Only wire=0.3 or wire=0.4
-// is required. Each trait sets the [trace.Traits] field of the same name and is a flag (cancel), a count (lane=8) or a
-// duration in milliseconds (shortest-timeout=500). In addition, build=WORD identifies the library version. See
+// is required.
+//
+// A trait is a flag (cancel), a count (lane=8) or a duration in milliseconds (shortest-timeout=500). It sets the
+// [trace.Traits] field of the same name. In addition, build=WORD identifies the library version. See
 // sim/drivers/README.md for the full list.
 //
 // If the line is malformed, the error quotes it and describes the expected format.

@@ -42,7 +42,7 @@ static int open_text(const char *text) {
     return fd;
 }
 
-// real_path rewrites a /proc path containing the simulated process ID to use /proc/self, and returns other paths
+// real_path replaces a leading /proc/PID with /proc/self if PID is the simulated process ID. It returns other paths
 // unchanged. The result is valid until the next call.
 static const char *real_path(const char *path) {
     static char real[PATH_MAX];

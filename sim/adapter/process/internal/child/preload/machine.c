@@ -5,9 +5,9 @@
 #include <signal.h>
 #include <sys/sysinfo.h>
 
-// Programs use their process ID in random seeds and file names, so the real ID is replaced with one derived from the
-// simulation's seed. Simulated IDs start at PID_MIN, above any ID the kernel can assign. PID_MIN itself is the parent's
-// ID, and thread IDs count up from the process ID.
+// We derive the process ID from the simulation's seed, because programs use the ID in random seeds and file names.
+// Simulated IDs start at PID_MIN, above any ID the kernel can assign. The parent process gets PID_MIN itself. Thread
+// IDs count up from the process ID.
 enum { PID_MIN = 1 << 22 };
 
 #define MEMORY (8L << 30)

@@ -260,8 +260,8 @@ HOOK int getsockopt(int fd, int level, int name, void *value, socklen_t *size) {
     return copy_number(value, size, r ? r->initial : 0);
 }
 
-// Most ioctl requests, such as FIONREAD and FIONBIO, can be forwarded to the underlying Unix socket. The following
-// cannot, so they always report 0:
+// We forward most ioctl requests, such as FIONREAD and FIONBIO, to the underlying Unix socket. There are three
+// exceptions, which always report 0:
 //
 //   - SIOCOUTQ would count the library's padding (see socket.c) as unsent data.
 //   - SIOCOUTQNSD and SIOCATMARK require a real TCP socket.

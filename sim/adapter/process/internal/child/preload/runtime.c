@@ -21,19 +21,19 @@ WEAK int RAND_set_rand_method(const void *method);
 // runtime_is_java reports whether the program is the Java launcher.
 bool runtime_is_java(void) { return JLI_Launch; }
 
-// runtime_lateness returns how many nanoseconds past its deadline a timed wait should end. Ruby keeps retrying a sleep
-// until the clock is strictly past the deadline, so waking it exactly on time would cause a busy loop.
+// runtime_lateness returns the extra delay, in nanoseconds, to add when a wait times out. Ruby retries a sleep until
+// the clock is strictly past the deadline, so waking exactly on time would cause a busy loop.
 int64_t runtime_lateness(void) { return ruby_init ? 1 : 0; }
 
-// runtime_exit_rounds returns how many rounds of thread-local destructors can safely call glibc. An exiting thread runs
-// its destructors in several rounds. ThreadSanitizer discards the thread's state in the last round, after which calls
-// such as realloc crash.
+// runtime_exit_rounds returns the number of thread-local destructor rounds in which it is safe to call glibc. The last
+// round is unsafe under ThreadSanitizer: the sanitizer discards the thread's state, and calls such as realloc then
+// crash.
 int runtime_exit_rounds(void) { return PTHREAD_DESTRUCTOR_ITERATIONS - (__tsan_init ? 1 : 0); }
 
 // JVM options for deterministic runs:
 //
-//   - Disable the JIT compiler, whose background threads would make the schedule irreproducible. Compilation is
-//     triggered by loop counts, which can change with something as minor as the length of a file path.
+//   - Disable the JIT compiler, whose background threads run at unpredictable times. Loop counts trigger compilation,
+//     and even the length of a file path can change those counts.
 //   - Ignore container limits, so that the JVM configures itself for the CPUs and memory reported by machine.c.
 //   - Disable UsePerfData, which would leave files in /tmp.
 //   - Disable the safepoint timer, which would restart after every garbage collection.
@@ -58,11 +58,11 @@ static void put_first(const char *variable, const char *ours) {
 // threads pass the same internal buffer to glibc, even though they take turns.
 #define TSAN_OPTIONS "ignore_interceptors_accesses=1"
 
-// Sanitizers read their options before this library initializes, so calling setenv in the same process is too late. The
-// options reach them by two other routes, each of which can fail on its own:
+// Sanitizers read their options before this library initializes, so it is too late to call setenv in the same process.
+// We pass the options in two other ways, since neither always works:
 //
-//   - The program inherits them from the shell that starts it, unless the command overwrites the variables.
-//   - The functions below return them as defaults, unless the program defines its own versions.
+//   - Through the environment of the parent shell. This fails if the command overwrites the variables.
+//   - Through the functions below. This fails if the program defines its own versions.
 
 HOOK const char *__asan_default_options(void) { return ASAN_OPTIONS; }
 
@@ -75,8 +75,8 @@ static void set_up_dotnet(void) {
     setenv("DOTNET_GCgen0size", "4000000", false); // 64 MiB, in hex. The default depends on the CPU's cache size.
 }
 
-// set_up_node stops V8 from compiling code or collecting garbage in the background or on a timer. The timing of that
-// work is not reproducible, because it depends on heap usage, which changes even with the length of a file path.
+// set_up_node disables V8's background and timer-driven compilation and garbage collection. That work is not
+// reproducible because it depends on heap usage, which can vary with something as minor as a path length.
 //
 // V8 also starts a timer after each full collection, and no flag turns that timer off. As a workaround, full
 // collections are postponed until the heap reaches 1 GiB.
@@ -109,9 +109,8 @@ static void recognize(struct thread *t, const char *name) {
     if (strcmp(name, ".NET DebugPipe") == 0) die("the .NET debugger is enabled; set DOTNET_EnableDiagnostics=0");
     if (strcmp(name, ".NET Finalizer") == 0) {
         is_dotnet = true;
-        // The finalizer thread times a calibration loop, repeating it with more and more iterations until it takes over
-        // a microsecond. Computation takes no virtual time, so make each clock read take slightly longer than a
-        // microsecond to end the calibration.
+        // The finalizer thread runs a calibration loop until it measures more than a microsecond. Computation takes no
+        // virtual time, so we charge 1.1 microseconds per clock read to let the loop finish.
         thread_pace(t)->reading_cost = 1100;
     }
 }
@@ -123,8 +122,8 @@ HOOK int pthread_setname_np(pthread_t id, const char *name) {
 }
 
 // OpenSSL's random numbers are not reproducible, because its generator mixes in memory addresses that vary with the
-// length of the program's path. The code below installs a replacement generator through OpenSSL's API. Hooking
-// OpenSSL's functions would not work, because Node.js bundles its own copy and .NET looks them up with dlsym.
+// length of the program's path. We replace the generator through OpenSSL's API. Hooks would not work: Node.js bundles
+// its own OpenSSL, and .NET looks up the functions with dlsym.
 
 static int openssl_bytes(unsigned char *buffer, int size) { return size >= 0 && getrandom(buffer, size, 0) == size; }
 
@@ -139,9 +138,8 @@ static int count_loads(struct dl_phdr_info *info, size_t size, void *unused) { r
 
 // runtime_notice_openssl replaces OpenSSL's random number generator if OpenSSL was loaded since the last call.
 //
-// It is called whenever the program is about to acquire a read-write lock. OpenSSL acquires such a lock before choosing
-// a generator, so the replacement is installed in time. Calling into OpenSSL here cannot deadlock, because OpenSSL has
-// not acquired any locks yet.
+// We call it just before the program acquires a read-write lock. That is early enough, because OpenSSL takes such a
+// lock before choosing a generator. It also cannot deadlock: on the first call after loading, OpenSSL holds no locks.
 void runtime_notice_openssl(void) {
     static const char *const names[] = {"libcrypto.so.3", "libcrypto.so.1.1"};
     static bool replaced;
@@ -169,9 +167,8 @@ void runtime_init(void) {
     if (v8_set_flags && v8_version) set_up_node();
 }
 
-// The stack is aligned to this size before main runs, so that local variables have reproducible addresses. Otherwise
-// their addresses would depend on the size of the arguments and environment, which are also stored on the stack. This
-// matters because Ruby seeds its random number generator with the address of a local variable.
+// Ruby seeds its random number generator with a stack address, which normally depends on the size of the arguments and
+// environment. To make stack addresses reproducible, we align the stack to this size before calling main.
 enum { STACK_ALIGNMENT = 1 << 18 };
 
 typedef int main_function(int argc, char **argv, char **env);

@@ -33,9 +33,8 @@ void spin_end(void) {
 
 // pause_after returns how long to pause a busy loop, given how long it has been spinning.
 //
-// The longer the pause, the later the loop may notice the event it is waiting for. Pauses grow quickly up to a
-// millisecond, the smallest delay the checkers measure. Beyond that they grow slowly, so that they stay within the
-// reaction time a client is allowed by default (its slack).
+// Pauses grow quickly up to a millisecond, the smallest delay the checkers measure, and slowly after that. A long pause
+// could make the client react too late and exceed its default slack.
 static int64_t pause_after(int64_t spun) { return MAX(MIN(10 * MICROSECOND + spun / 4, MILLISECOND), spun / 64); }
 
 // spin charges effort to the calling thread and pauses the thread if it appears to be in a busy loop.
