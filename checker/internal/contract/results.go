@@ -59,11 +59,11 @@ func mayReuseResult(v *check.View) bool {
 	return v.Event.Outcome == trace.Released && g.Released || v.Event.Outcome == trace.NotFound && g.NotFound
 }
 
-// countReply records rule coverage for a call that handled its reply correctly. We count a rule only if we could have
-// detected a violation.
+// countReply records rule coverage for a call that handled its reply correctly. A rule counts as covered only if we
+// could have detected a violation.
 //
-// If the client had a valid reason to give up on the call, we count only "match" and "no-fifo". Breaking any other rule
-// would have looked like a legitimate failure.
+// If the client had a valid reason to give up on the call, only "match" and "no-fifo" are covered. A violation of any
+// other rule would have been indistinguishable from giving up.
 func countReply(v *check.View, d *disturbance) {
 	rules := v.Call.ReplyRules
 	if !d.isUndisturbed(v, v.Call) && !d.hasUnracedReply(v, v.Call) {

@@ -52,7 +52,7 @@ func (s *Server) Expired(now clock.Time) (n int) {
 }
 
 // Expire expires the k-th lease or wait that is due, where 0 <= k < Expired(now). The host chooses k to control the
-// order. If a wait expired, the wait result is true and denied is the waiter that timed out.
+// order. If it expires a wait, Expire returns the waiter that timed out and true.
 func (s *Server) Expire(now clock.Time, k int) (denied Waiter, wait bool) {
 	n := s.Leader
 	local := s.local(n, now)

@@ -212,8 +212,8 @@ func (s *Server) reject(c int32, id uint64, reason string) {
 	}
 }
 
-// sendError sends an error with the given reason and closes session c. Wire 0.4 can express only one session-level
-// error, a refused handshake. For any other error on that wire, the session is closed without a message.
+// sendError sends an error with the given reason and closes session c. Version 0.4 of the protocol supports only one
+// session-level error, a refused handshake. For any other error, a 0.4 session is closed without a message.
 func (s *Server) sendError(c int32, reason string) {
 	switch sess := &s.Sessions[c]; {
 	case !s.opts.Wire04:

@@ -130,8 +130,8 @@ type Shortfall struct {
 	Reason  string      // one line
 }
 
-// Shortfalls reports what the sweep should have tested but did not. For example, the sweep must exercise every check in
-// c.Checks and every check passed as an argument. A sweep passes only if it has no shortfalls, no failed runs and no
+// Shortfalls reports what the sweep should have tested but did not, such as a check that was never exercised although
+// c.Checks or an argument selects it. A sweep passes only if it has no shortfalls, no failed runs and no
 // [Chunk.NewViolations].
 //
 // Shortfalls returns nil if any run failed, because the failure may explain the missing coverage. Known violations do

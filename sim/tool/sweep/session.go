@@ -100,8 +100,8 @@ func (s *Session) slowdown() int { return max(1, s.runner.Adapter.Cost) }
 func (s *Session) shrinkSteps() int { return cmp.Or(s.runner.Adapter.ShrinkSteps, defaultShrinkSteps) }
 
 // budget scales down a step budget for a slow client, so that shrinking or fuzzing takes about as long as it does with
-// the client core. We divide by only a quarter of the slowdown, because the core's runs spend more time on setup than
-// on executing steps.
+// the client core. The per-step slowdown overstates the difference, since setup dominates the core's run time, so we
+// divide by slowdown/4.
 func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.slowdown()/4)) }
 
 // Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid. Panics, crashes and

@@ -10,7 +10,7 @@ import (
 // Effect.Unreleased, but the tracker works it out independently by watching calls and their results.
 //
 // The tracker cannot follow orphaned grants, which belong to no call. When orphans are possible, it falls back on
-// Effect.Unreleased. Simulations of the core alone verify that field.
+// Effect.Unreleased. This is safe because core-only simulations verify that field.
 type releaseTracker struct {
 	calls    map[demux.OpID]demux.Input // the acquires and releases that the core has not completed
 	promised map[grantID]bool           // grants that Do has yet to release
