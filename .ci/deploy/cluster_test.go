@@ -101,7 +101,7 @@ func checkFailedShard(t *testing.T, n *node) {
 	// Prevent the shard from taking its lock, but leave the first job's results in place.
 	lock := filepath.Join(n.claims, "findings/shard-3/lock")
 	require.NoError(t, os.Remove(lock))
-	require.NoError(t, os.Symlink("/no/such/file", lock))
+	require.NoError(t, os.Mkdir(lock, 0o755))
 
 	n.kubectl("create", "job", "--from=cronjob/sweep", "second")
 	require.Equal(t, "0-2,4-7", n.finish("second").CompletedIndexes)
