@@ -25,7 +25,7 @@ type attempt struct {
 	cutWrite bool // the last write was pending, short, or ended partway through a frame
 }
 
-// A dialResult summarizes which node a dial went to, how far it got and how it ended. Reports group attempts by this summary.
+// A dialResult records which node was dialed, how far the dial got and how it ended. Reports group attempts by it.
 type dialResult struct {
 	node    int16
 	reached milestone
@@ -97,36 +97,36 @@ func (c *Client) recordAttempt(e *trace.Event, conn *Conn) {
 }
 
 // String describes how the attempt ended, or its progress if the connection is still up.
-func (f dialResult) String() string {
+func (r dialResult) String() string {
 	var when string
 	switch {
-	case !f.sawFatal:
-		when = milestoneTexts[f.reached]
-	case f.code != "":
-		when = fmt.Sprintf("after %q", "error "+f.code)
-	case f.frame == wire.OpMoved && f.named != trace.None:
-		when = fmt.Sprintf("after %q, which named node %d", f.frame, f.named)
-	case f.frame == wire.OpMoved:
-		when = fmt.Sprintf("after %q, which named an unconfigured address", f.frame)
-	case f.frame == wire.OpNone:
+	case !r.sawFatal:
+		when = milestoneTexts[r.reached]
+	case r.code != "":
+		when = fmt.Sprintf("after %q", "error "+r.code)
+	case r.frame == wire.OpMoved && r.named != trace.None:
+		when = fmt.Sprintf("after %q, which named node %d", r.frame, r.named)
+	case r.frame == wire.OpMoved:
+		when = fmt.Sprintf("after %q, which named an unconfigured address", r.frame)
+	case r.frame == wire.OpNone:
 		when = "after a malformed frame"
 	default:
-		when = fmt.Sprintf("after an unexpected %q", f.frame)
+		when = fmt.Sprintf("after an unexpected %q", r.frame)
 	}
-	if f.sawFatal && f.reached >= admitted {
-		when += "; that frame arrived " + milestoneTexts[f.reached]
+	if r.sawFatal && r.reached >= admitted {
+		when += "; that frame arrived " + milestoneTexts[r.reached]
 	}
 
 	switch {
-	case f.end == trace.ConnClosed:
+	case r.end == trace.ConnClosed:
 		return "closed by the client " + when
-	case f.end == trace.ConnEnded && f.reached == dialed:
+	case r.end == trace.ConnEnded && r.reached == dialed:
 		return "refused"
-	case f.end == trace.ConnEnded:
+	case r.end == trace.ConnEnded:
 		return "ended by the node or the network " + when
-	case f.reached == dialed:
+	case r.reached == dialed:
 		return "not open yet"
-	case f.reached == opened:
+	case r.reached == opened:
 		return "still up, waiting for the challenge"
 	}
 	return "still up " + when

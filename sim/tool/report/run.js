@@ -260,7 +260,7 @@ function drawLegend() {
   const shapes = [
     [message('read'), 'arrived'],
     [message('lost'), 'lost'],
-    [message('late'), 'arrived too late'],
+    [message('late'), 'arrived late'],
     [message('read', 'forged'), 'forged'],
     [message('in flight'), 'still in flight'],
     ...Object.entries({waits: 'waits', holds: 'holds', releases: 'releases', leads: 'leads', open: 'connection',
