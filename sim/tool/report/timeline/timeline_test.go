@@ -90,6 +90,6 @@ func TestPartitionNamesItsEnds(t *testing.T) {
 	})
 	var text strings.Builder
 	s.WriteText(&text, slices.Values(s.Select(func(e *Event) bool { return e.N > 0 })))
-	require.Regexp(t, `(?s)blocks traffic from (client 0 to node 0|node 0 to client 0).*the partition ends`,
+	require.Regexp(t, `(?s)holds back traffic from (client 0 to node 0|node 0 to client 0).*the partition ends`,
 		text.String())
 }
