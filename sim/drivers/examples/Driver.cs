@@ -79,6 +79,7 @@ class Client(string secret, IPEndPoint addr)
         do op = (char)(await Read(1))[0]; while (op == '\n'); // A lone line feed is a keep-alive.
         if (!(head[0] == 'A' ? "ATB" : "RN").Contains(op)) throw new IOException("no reply");
         ulong token = op == 'A' ? BinaryPrimitives.ReadUInt64BigEndian(await Read(8)) : 0;
+        if (op == 'A' && token == 0) throw new IOException("invalid token");
         byte[] end = await Read(echo.Length);
         if (!end.SequenceEqual(echo)) throw new IOException("mismatched reply");
         return (op, token);

@@ -92,6 +92,7 @@ record Client(String secret, String addr) {
             do op = in.readUnsignedByte(); while (op == '\n'); // A lone line feed is a keep-alive.
             if ((head[0] == 'A' ? "ATB" : "RN").indexOf(op) < 0) throw new ProtocolException("no reply");
             long token = op == 'A' ? in.readLong() : 0;
+            if (op == 'A' && token == 0) throw new ProtocolException("invalid token");
             if (!Arrays.equals(in.readNBytes(echo.length), echo)) throw new ProtocolException("mismatched reply");
             return new Reply(op, token);
         } finally {

@@ -56,6 +56,7 @@ private:
         string end = co_await read(*socket, echo.size());
         Reply reply{op[0]};
         for (unsigned char byte : token) reply.token = reply.token << 8 | byte;
+        if (op == "A" && reply.token == 0) co_return Reply{};
         co_return end == echo ? reply : Reply{};
     }
 

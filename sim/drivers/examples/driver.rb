@@ -30,7 +30,7 @@ class Client
         next unless REPLIES[head[0]].include?(op)
 
         token = socket.read(8)&.unpack1('Q>') if op == 'A'
-        [op, token] if socket.read(echo.size) == echo
+        [op, token] if token != 0 && socket.read(echo.size) == echo
       end
     end
   rescue Timeout::Error, IOError, SystemCallError => e
