@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,7 +36,7 @@ func TestCluster(t *testing.T) {
 	checkTicketd(n)
 
 	n.kubectl("apply", "-f", ".ci/deploy/sweep.yaml")
-	n.addArgument("sweep", seeds)
+	n.setFlag("sweep", seeds)
 	checkEviction(t, n)
 	checkReport(t, n)
 	checkFailedShard(t, n)
@@ -44,8 +45,8 @@ func TestCluster(t *testing.T) {
 
 // checkFullClient sweeps the full client, which is precompiled into the image.
 func checkFullClient(n *node) {
-	for _, argument := range []string{"--client=full", "--seeds=0..8", "--out=/findings/full-$(JOB_COMPLETION_INDEX)"} {
-		n.addArgument("sweep", argument)
+	for _, flag := range []string{"--client=full", "--seeds=0..8", "--out=/findings/full-$(JOB_COMPLETION_INDEX)"} {
+		n.setFlag("sweep", flag)
 	}
 	n.kubectl("create", "job", "--from=cronjob/sweep", "full")
 	require.Equal(n.t, "0-7", n.finish("full").CompletedIndexes)
@@ -112,10 +113,21 @@ func checkFailedShard(t *testing.T, n *node) {
 	require.Contains(t, readSoFar(n.find("incomplete-")[0].logFile), "shard 3/8")
 }
 
-func (c *controlPlane) addArgument(cronJob, argument string) {
-	const path = "/spec/jobTemplate/spec/template/spec/containers/0/args/-"
+// setFlag passes a flag of the form --name=value to a cron job's container. It replaces any earlier value, because
+// ticketsim rejects repeated flags.
+func (c *controlPlane) setFlag(cronJob, flag string) {
+	const query = "--output=jsonpath={.spec.jobTemplate.spec.template.spec.containers[0].args}"
+	var args []string
+	require.NoError(c.t, json.Unmarshal([]byte(c.kubectl("get", "cronjob", cronJob, query)), &args))
+
+	name, _, _ := strings.Cut(flag, "=")
+	args = slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, name+"=") })
+	value, err := json.Marshal(append(args, flag))
+	require.NoError(c.t, err)
+
+	const path = "/spec/jobTemplate/spec/template/spec/containers/0/args"
 	c.kubectl("patch", "cronjob", cronJob, "--type=json",
-		fmt.Sprintf(`--patch=[{"op": "add", "path": %q, "value": %q}]`, path, argument))
+		fmt.Sprintf(`--patch=[{"op": "replace", "path": %q, "value": %s}]`, path, value))
 }
 
 type jobStatus struct {
