@@ -17,5 +17,6 @@
 // than 16 MiB in one step. A guest's output goes to its log, and failures quote the tail of the log.
 //
 // A seed reproduces a run only with the same compiled guest, identified by the adapter's Build field. Even an edit that
-// preserves behavior can change a run, for example by adding a preemption point.
+// preserves behavior can change a run, for example by adding a preemption point. Moving code can be enough: the Go
+// runtime draws a random number when its cache of code addresses misses, and select uses the same generator.
 package wasm
