@@ -82,9 +82,9 @@ func (b *byzantine) issuedOwner() uint64 {
 	return first
 }
 
-// forgeOwnGrant sets b.forged's key and token to match a grant that the client already received. It picks a caller's
-// latest grant, preferring grants shared by two callers. If no caller has a token, forgeOwnGrant does nothing and
-// returns false.
+// forgeOwnGrant gives b.forged the token of a caller's latest grant, preferring grants shared by two callers. The key
+// comes from the caller's latest acquire, so it differs from the grant's key if the caller has moved on to another
+// lock. If no caller has a token, forgeOwnGrant does nothing and returns false.
 func (b *byzantine) forgeOwnGrant() bool {
 	w := b.clients.workload
 	client := int(b.clients.dialers[b.conn].client)
