@@ -71,7 +71,7 @@ type Runner interface {
 
 // Record runs a simulation on r and records its random draws. The draws come from c.Source, or are generated from the
 // seed if c.Source is nil. In the latter case, a run that makes more than [choice.MaxDraws] draws is recorded as just
-// its seed; see [File.Seeded].
+// its seed; see [File.Seeded]. A seed cannot reproduce draws from c.Source, so those are truncated at the limit.
 //
 // The run uses new client instances and stops at the first failure. Record returns an error only if r.Run does. The
 // caller should fill in the file's Comment and Build fields.
