@@ -56,10 +56,10 @@ const (
 
 	// Caller events. All of these also set Client, Incarnation and Op.
 
-	// A caller calls Acquire. Sets Key, Wait, Lease, Deadline and Recovery. Wait and Lease are the caller's values,
-	// before rounding (see rule seconds in client/POLICY.md).
+	// A caller calls Acquire. Sets Key, Wait, Lease, Deadline, Recovery and Promised. Wait and Lease are the caller's
+	// values, before rounding (see rule seconds in client/POLICY.md).
 	AcquireCalled // acquire-called
-	// A caller calls Release. Sets Key and Token.
+	// A caller calls Release. Sets Key, Token and Promised.
 	ReleaseCalled // release-called
 	// A caller cancels Op.
 	CancelCalled // cancel-called
@@ -209,6 +209,7 @@ type Event struct {
 	Cause    Cause
 	Attempts uint8 // how many times the release was sent, at least in part
 
+	Promised    bool // the acquire promises to release its grant, or the release keeps that promise; see demux.Input
 	Unfinished  bool // the request was executed even though its frame was truncated
 	Released    bool // the lock was freed by a release rather than by lease expiry
 	LeaderCheck bool // the frame is a leader check or a reply to one; Key is None

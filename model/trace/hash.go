@@ -12,7 +12,7 @@ import (
 // pairs that the CPU can pipeline. The constants are arbitrary odd numbers.
 func (e *Event) Hash(before uint64) uint64 {
 	flags := uint64(0)
-	for i, on := range [...]bool{e.Released, e.Failed, e.Unfinished, e.ToNode} {
+	for i, on := range [...]bool{e.Released, e.Failed, e.Unfinished, e.ToNode, e.Promised} {
 		if on {
 			flags |= 1 << i
 		}

@@ -102,10 +102,17 @@ func (e *Event) callSentence() string {
 		if e.Deadline > 0 {
 			text += ", deadline in " + Span(e.Deadline)
 		}
+		if e.Promised {
+			text += ", promising to release it"
+		}
 		return text + e.contextText()
 	case ReleaseCalled:
-		return fmt.Sprintf("%s calls release: lock %s, token %s (its %s)",
-			caller, KeyText(e.Key), NumberText(e.Token), PartText(e.Op)) + e.contextText()
+		text := fmt.Sprintf("%s calls release: lock %s, token %s (its %s)",
+			caller, KeyText(e.Key), NumberText(e.Token), PartText(e.Op))
+		if e.Promised {
+			text += ", as promised"
+		}
+		return text + e.contextText()
 	case CancelCalled:
 		return caller + " cancels its " + PartText(e.Op)
 	case CloseCalled:

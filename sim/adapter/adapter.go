@@ -200,6 +200,9 @@ type Input struct {
 	Data     []byte     // read-only, and valid only during the Step
 	N        int        // bytes the transport accepted; if Ended arrives instead of Wrote, it may have accepted all
 
+	// Promised is passed on to demux.Input. It is set only for clients that set [Adapter.Core].
+	Promised bool
+
 	// The remaining fields apply only to clients that set [Adapter.Guest].
 
 	// Cancelled indicates that the context of an Acquire or Release is already done when the call starts. If Deadline

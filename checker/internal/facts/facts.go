@@ -166,7 +166,8 @@ type Call struct {
 	SentBefore bool `state:"unused: wire 0.4"` // a request before the latest one may have been sent
 	Lost       bool // the latest request's connection went down
 	Cancelled  bool
-	DoneBefore bool `state:"unused: guests"` // the context was already done when the call began
+	DoneBefore bool `state:"unused: guests"`   // the context was already done when the call began
+	Promised   bool `state:"unused: promises"` // see trace.Event.Promised
 	Repeated   bool // Release was called more than once for this grant
 	Tainted    bool
 

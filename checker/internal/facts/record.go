@@ -222,7 +222,7 @@ func (c *Client) recordCall(e *trace.Event) {
 	i := c.searchCall(e.Op)
 	c.Calls = slices.Insert(c.Calls, i, Call{
 		MatchKey: MatchKey{Key: int32(e.Key)}, Op: e.Op,
-		Wait: Millis(e.Wait), Lease: Millis(e.Lease), Recovery: e.Recovery,
+		Wait: Millis(e.Wait), Lease: Millis(e.Lease), Recovery: e.Recovery, Promised: e.Promised,
 		Start: c.Now(), ChangedAt: c.Now(), Deadline: Never, ReplyDue: Never, Called: RefTo(e),
 	})
 

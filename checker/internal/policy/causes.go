@@ -138,7 +138,7 @@ func checkClose(v View, k *Checks) {
 	}
 	if v.Shutdown.Called {
 		if !mayLeaveSilentNode(v, conn, &k.lane) {
-			checkDrained(v, &k.lane)
+			checkDrained(v, &k.lane, &k.promises)
 		}
 		return
 	}

@@ -1,8 +1,6 @@
 package policy
 
 import (
-	"fmt"
-
 	"ticketing/checker/internal/facts"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -52,8 +50,8 @@ func requestToDrain(v View) *facts.Request {
 }
 
 // checkDrained verifies that Close did not give up too early. Until its grace period expires, Close must keep waiting
-// for unanswered requests and unreleased orphans.
-func checkDrained(v View, l *lane) {
+// for unanswered requests, unreleased orphans and promised releases.
+func checkDrained(v View, l *lane, p *promises) {
 	if hasStopped(v) {
 		return
 	}
@@ -62,10 +60,18 @@ func checkDrained(v View, l *lane) {
 		v.Fail(rule.ShutDown, req.Frame, note, "a request is unanswered", trace.Span(v.CloseGrace))
 	}
 	if o := l.due(v); o != nil {
-		what := fmt.Sprintf("the release of token %s of lock %s, which no caller received, is unanswered",
-			trace.NumberText(o.ID), trace.KeyText(int16(max(o.Key, trace.None))))
+		what := "the release of " + grantText(o.MatchKey) + ", which no caller received, is unanswered"
 		v.Fail(rule.ShutDown, o.delivery, note, what, trace.Span(v.CloseGrace))
 	}
+	if g := p.outstanding(); g != nil {
+		what := "a caller has promised to release " + grantText(g.MatchKey)
+		v.Fail(rule.ShutDown, v.Shutdown.Call, note, what, trace.Span(v.CloseGrace))
+	}
+}
+
+// grantText names a grant in a report, as in "token 7 of lock a".
+func grantText(grant facts.MatchKey) string {
+	return "token " + trace.NumberText(grant.ID) + " of lock " + trace.KeyText(int16(max(grant.Key, trace.None)))
 }
 
 // drain verifies that Close finishes outstanding work and returns as soon as none remains.
@@ -73,13 +79,13 @@ type drain struct {
 	done bool // no work was outstanding at the end of the last step
 }
 
-func (k *drain) observe(v View, l *lane) {
+func (k *drain) observe(v View, l *lane, p *promises) {
 	e, call := v.Event, v.Call
 	switch {
 	case !v.Shutdown.Called || e.Kind != trace.OutcomeReached:
 	case e.Op == trace.CloseOp:
 		v.Exercise(rule.ShutDown)
-		checkDrained(v, l)
+		checkDrained(v, l, p)
 	case e.Outcome == trace.Granted && call != nil && !call.Tainted:
 		// The caller might be unable to release the grant once the client is closed.
 		v.Fail(rule.ShutDown, v.Shutdown.Call, "the grant arrived after Close, so the core must release it instead")
@@ -88,7 +94,7 @@ func (k *drain) observe(v View, l *lane) {
 
 // check verifies, at the end of each step during Close, that acquires have returned and that no connection stays open
 // after a fatal frame.
-func (k *drain) check(v View, l *lane) {
+func (k *drain) check(v View, l *lane, p *promises) {
 	if !v.Shutdown.Called {
 		return
 	}
@@ -106,7 +112,7 @@ func (k *drain) check(v View, l *lane) {
 		v.Omit(rule.ShutDown, v.FatalEvent(conn), facts.RefOfKind(trace.ConnOpened),
 			"the core should have closed the connection, even during Close")
 	}
-	k.done = len(v.Calls) == 0 && len(l.orphans) == 0 && requestToDrain(v) == nil
+	k.done = len(v.Calls) == 0 && len(l.orphans) == 0 && len(p.grants) == 0 && requestToDrain(v) == nil
 }
 
 // checkTimers verifies that Close returns on time, and that it abandons an unresponsive node if a release is waiting.

@@ -7,8 +7,8 @@ import (
 )
 
 // unreleased verifies that Close returns an error if and only if it gave up on a release (rule shut-down). Giving up
-// means that a Release call failed during Close, or that a background release never got a reply. We ignore the failure
-// if a later release of the same grant gets a reply.
+// means that a Release call failed during Close, a background release never got a reply, or a promised release was
+// never called. We ignore the failure if a later release of the same grant gets a reply.
 type unreleased struct {
 	// grants holds the grants that Close may have left unreleased. The value is true if Close was definitely required
 	// to release the grant.
@@ -18,7 +18,7 @@ type unreleased struct {
 }
 
 // observe processes the current event. It must run before lane.observe.
-func (k *unreleased) observe(v View, l *lane) {
+func (k *unreleased) observe(v View, l *lane, p *promises) {
 	e, call := v.Event, v.Call
 	if e.Kind == trace.CloseCalled {
 		// Close need not release orphans that already expired, but l may still list them.
@@ -40,6 +40,10 @@ func (k *unreleased) observe(v View, l *lane) {
 	case e.Kind != trace.OutcomeReached:
 	case e.Op == trace.CloseOp:
 		k.followLane(v, l)
+		for _, g := range p.grants {
+			required := k.grants.Add(g.MatchKey)
+			*required = *required || g.Value
+		}
 		k.checkClose(v)
 	case call != nil && call.Release && (e.Outcome == trace.NotSent || e.Outcome == trace.Indeterminate):
 		// A release called after draining ends is rejected immediately, so Close is not responsible for it.
@@ -68,8 +72,7 @@ func (k *unreleased) checkClose(v View) {
 	switch reported := v.Event.Cause == trace.CauseUnreleased; {
 	case !reported && left != nil:
 		v.Fail(rule.ShutDown, facts.RefOfKind(trace.CloseCalled),
-			"Close reported no error, but the outstanding release of token %s of lock %s was never answered",
-			trace.NumberText(left.ID), trace.KeyText(int16(max(left.Key, trace.None))))
+			"Close reported no error, but the outstanding release of %s was never answered", grantText(left.MatchKey))
 	case reported && len(k.grants) == 0 && !k.copied:
 		v.Fail(rule.ShutDown, facts.RefOfKind(trace.ReplyRead),
 			"Close reported an abandoned release, but every outstanding release was answered")

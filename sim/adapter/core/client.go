@@ -68,6 +68,7 @@ func (c *Client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 	to.Deadline = demux.Time(in.Deadline)
 	to.Data = in.Data
 	to.N = in.N
+	to.Promised = in.Promised
 
 	c.effects = c.translate(c.effects, c.core.Step(demux.Time(now), to))
 	c.findings = nil

@@ -99,6 +99,10 @@ type WorkloadParams struct {
 	// progress. It must be between 1 and trace.JoinsMax.
 	JoinsMax int
 
+	// Promises is the probability that a caller promises to release its grant, as client.Do does, as a fraction of
+	// choice.ProbOne. Only this module's core accepts promises; see demux.Input.Promised.
+	Promises uint16
+
 	// Tags forces the workload to adjust leases so that every pending acquire has a unique (key, lease) pair. Normally
 	// this is done only for clients that cannot report which call produced a request. Scenarios that compare clients
 	// set Tags so that every client is given the same leases.

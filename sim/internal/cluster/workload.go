@@ -69,6 +69,9 @@ type caller struct {
 	keeps   bool `state:"unused: no scope has a recovery phase"` // the grant is kept for the recovery phase to release
 	written bool `state:"unused: tags"`                          // the latest acquire's request has been written
 
+	// promised is true if the caller promised to release the grant of its latest acquire.
+	promised bool `state:"unused: no scope makes promises"`
+
 	// cancelledBy is the fault that scheduled the pending acquire's cancellation. The zero value means fault.Cancel.
 	cancelledBy fault.Fault `state:"unused: preemption"`
 
@@ -220,6 +223,8 @@ func (w *workload) acquire(v *caller) {
 	}
 
 	e, in := w.beginAcquire(v, wait, lease)
+	v.promised = p.Promises > 0 && w.chance("caller.promise", p.Promises)
+	e.Promised, in.Promised = v.promised, v.promised
 	injected := fault.None
 	if hasDeadline {
 		injected = fault.Deadline
@@ -276,7 +281,7 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *a
 	w.idle.noteAcquire(wait, v.lease)
 	v.state = acquiring
 	v.open |= 1 << trace.PartAcquire
-	v.returned, v.written, v.cancelledBy = 0, false, fault.None
+	v.returned, v.written, v.promised, v.cancelledBy = 0, false, false, fault.None
 
 	in := w.clients.newInput(adapter.Acquire)
 	in.Op = trace.OpOf(v.index, trace.PartAcquire)
@@ -380,6 +385,10 @@ func (w *workload) release(v *caller, part int, f fault.Fault) {
 	in.Key = w.p.Keys[v.key]
 	in.Grant = trace.OpOf(v.index, trace.PartAcquire)
 	in.Token = v.token
+
+	// As in client.Do, the caller's last release keeps the promise. Other releases may precede it or run beside it.
+	in.Promised = v.promised && f != fault.JoinRelease && !v.willRepeat
+	e.Promised = in.Promised
 
 	// An event can record only one fault, so DoneContext applies only to regular releases.
 	if f == fault.None && !w.recovery.inProgress() && w.draws(fault.DoneContext) {
@@ -650,6 +659,9 @@ func (w *workload) closeClient(c int, f fault.Fault) {
 // stopCaller stops a caller from making further calls because its client is closing. Under the CallAfterClose fault,
 // the caller makes one more call instead: a release if it holds a lock, or an acquire otherwise.
 func (w *workload) stopCaller(v *caller) {
+	if v.state == holding && v.promised {
+		return // Close waits for this caller, which releases its lock on schedule.
+	}
 	if !w.maybeInject(fault.CallAfterClose, noTarget) {
 		w.stop(v)
 		return

@@ -1,0 +1,58 @@
+package policy
+
+import (
+	"ticketing/checker/internal/facts"
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+)
+
+// promises tracks the grants that callers have promised to release, as client.Do does (rule shut-down). Close must wait
+// for each promise, accept releases in the meantime, and report a promise that was not kept in time. A promise ends
+// when its release is called, or when any other release of the grant gets a reply.
+type promises struct {
+	// grants holds the outstanding promises. The value is false if a faulty node gave the grant to two callers that both
+	// promised to release it. We cannot tell which promise a release ends, so Close may wait but does not have to.
+	grants facts.Table[bool]
+	// awaited is the release called in this step, if a promise was outstanding at the time.
+	awaited trace.OpID
+}
+
+// outstanding returns a grant whose release Close must wait for, or nil.
+func (k *promises) outstanding() *facts.Entry[bool] {
+	return facts.First(k.grants, func(g *facts.Entry[bool]) bool { return g.Value })
+}
+
+func (k *promises) observe(v View) {
+	switch e, call := v.Event, v.Call; {
+	case e.Kind == trace.ReleaseCalled:
+		if k.outstanding() != nil {
+			k.awaited = e.Op
+		}
+		if e.Promised {
+			k.end(facts.ReleaseOf(e))
+		}
+	case e.Kind != trace.OutcomeReached || call == nil:
+	case e.Outcome == trace.Granted && call.Promised:
+		isFirst := k.grants.Find(call.GrantKey(e.Token)) == nil
+		*k.grants.Add(call.GrantKey(e.Token)) = isFirst
+	case e.Outcome == trace.Released || e.Outcome == trace.NotFound:
+		k.end(call.MatchKey)
+	case e.Op == k.awaited && e.Cause == trace.CauseClosed && !hasStopped(v):
+		v.Fail(rule.ShutDown, call.Called, "Close was waiting for a promised release, so it must accept releases for %s",
+			trace.Span(v.CloseGrace))
+	}
+}
+
+// end ends the promise to release grant, unless the grant may have more than one promise.
+func (k *promises) end(grant facts.MatchKey) {
+	if unique := k.grants.Find(grant); unique != nil && *unique {
+		k.grants.Delete(grant)
+	}
+}
+
+func (k *promises) endStep() { k.awaited = 0 }
+
+func (k *promises) copyFrom(src *promises) {
+	k.grants = append(k.grants[:0], src.grants...)
+	k.awaited = src.awaited
+}
