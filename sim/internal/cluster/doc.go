@@ -38,7 +38,8 @@
 //   - Counters: in some runs, clocks, owners, dial counters, tokens and operation IDs start near a 31-, 32-, 53-, 63-
 //     or 64-bit boundary.
 //   - Names: most are short, but some have the maximum length. In some runs, keys and addresses differ by a single
-//     byte, and each node has many addresses.
+//     byte, and each node has many addresses. Half of the runs use the addresses of a real deployment: IPv4, IPv6 with
+//     brackets and zones, or dotted names, whose hosts or ports may be prefixes of one another.
 //   - The wire: owners, tokens and durations contain line feeds, reads end at any byte, and nodes send keep-alives. A
 //     challenge can be late, malformed or missing, and a client can have the wrong secret.
 //   - Broken nodes: a minority of nodes may freeze or stay down permanently, reply to everything with an error, or pass
