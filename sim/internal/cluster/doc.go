@@ -26,6 +26,8 @@
 //     keys, so they take less than a millisecond and produce short counterexamples. One run in 22 has up to 16,384
 //     operations, 256 callers per client and 256 keys. Occasionally up to 1,536 callers start concurrently, so a fault
 //     in a single write can affect all of their requests.
+//   - Arrivals: usually each caller waits for its call to return. In some runs the workload is open-loop: acquires keep
+//     arriving at their own pace during an outage, until 32 calls are open.
 //   - Options: in 30% of runs, this module's client uses its default options, and faults last long enough to trigger
 //     the default timeouts. In the other runs it uses small tables and short timeouts.
 //   - Order: the leader may commit requests in any order, and a node may hold back a reply so that later replies

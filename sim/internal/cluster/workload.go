@@ -44,6 +44,9 @@ type workload struct {
 	working   [trace.MaxClients]int // unfinished callers per client; not maintained once the client is closed
 	retired   []tag                 // tags of recently returned acquires whose requests may still be written
 
+	// nextArrival holds the start of each client's first interval that no caller has taken; see scheduleRound.
+	nextArrival [trace.MaxClients]clock.Time `state:"unused: no scope is open-loop"`
+
 	idle     idleState `state:"unused: only guests have idle periods"`
 	recovery recovery  `state:"unused: no scope has a recovery phase"`
 }
@@ -113,6 +116,7 @@ func (w *workload) releaseOp(c int, key int16, token uint64) trace.OpID {
 // reset prepares the callers for a new run.
 func (w *workload) reset() {
 	w.retired = w.retired[:0]
+	clear(w.nextArrival[:])
 	w.idle = idleState{}
 	w.recovery = recovery{}
 	w.perClient = w.p.allCallers()
@@ -127,8 +131,7 @@ func (w *workload) start() {
 	for c := range w.p.Clients {
 		w.working[c] = w.p.Callers
 		for k := range w.p.Callers {
-			w.of(c, k).state = thinking
-			w.schedule(w.of(c, k), w.p.Workload.Think)
+			w.scheduleRound(w.of(c, k), w.p.Workload.Think)
 		}
 	}
 }
@@ -143,6 +146,20 @@ func (w *workload) slotOf(v *caller) int {
 
 // schedule schedules v's next turn after a delay, replacing any turn already scheduled.
 func (w *workload) schedule(v *caller, delay Window) { w.arm(w.slotOf(v), delay) }
+
+// scheduleRound schedules v's next acquire. In a closed-loop workload, v waits for the given delay. In an open-loop
+// workload, v takes its client's next arrival instead, so acquires keep their pace while other callers are stuck.
+func (w *workload) scheduleRound(v *caller, delay Window) {
+	v.state = thinking
+	if gap := w.p.Workload.ArrivalGap; gap > 0 {
+		now := w.queue.Now()
+		from := max(now, w.nextArrival[v.client])
+		delay = Window{Min: from - now, Max: from - now + gap}
+		w.nextArrival[v.client] = from + gap
+		w.expectWorkUntil(from + gap)
+	}
+	w.schedule(v, delay)
+}
 
 // act runs v's turn.
 func (w *workload) act(v *caller) {
@@ -581,8 +598,7 @@ func (w *workload) endRound(v *caller, delay Window) {
 		w.finish(v)
 		return
 	}
-	v.state = thinking
-	w.schedule(v, delay)
+	w.scheduleRound(v, delay)
 }
 
 // finish stops a caller that has no work left. When a client's last caller stops, finish advances the recovery phase.
@@ -695,7 +711,7 @@ func (w *workload) copyFrom(src *workload) {
 	w.all = append(w.all[:0], src.all...)
 	w.retired = append(w.retired[:0], src.retired...)
 	w.perClient, w.working = src.perClient, src.working
-	w.idle, w.recovery = src.idle, src.recovery
+	w.nextArrival, w.idle, w.recovery = src.nextArrival, src.idle, src.recovery
 }
 
 // encode appends the workload's state for the model checker. It includes a caller's key, lease and token only while

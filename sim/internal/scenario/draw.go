@@ -39,6 +39,7 @@ type builder struct {
 	defaultOptions bool        // replace the drawn client options with defaults; see useDefaultOptions
 	crowded        bool        // keep hundreds of callers even if the client is slow; see crowd
 	patient        bool        // keep all waits long even if the client is slow; see patientCallers
+	openLoop       bool        // acquires arrive whether or not earlier ones have returned; see openLoop
 
 	exactKeys bool // the keys work with every client and need no sanitizing
 }

@@ -35,6 +35,9 @@ func fit(p *builder) {
 	if p.Traits.Sockets {
 		fitProcess(p)
 	}
+	if p.openLoop {
+		paceArrivals(p)
+	}
 	if p.Traits.Wire == trace.Wire04 {
 		fitWire04(p)
 	}
@@ -139,6 +142,18 @@ func outlastTimeouts(p *builder) {
 	w.WaitsMax = uint32(min(wait, longest) / ms)
 	w.WaitsMin = w.WaitsMax
 	p.QuiescentIn = max(p.QuiescentIn, 12*wait)
+}
+
+// paceArrivals draws the time between the acquires of an open-loop workload. At the slowest pace, acquires keep arriving
+// during an outage for longer than the contract lets a call wait on a frozen node, and a timeout more. At the fastest,
+// they pile up within a few round trips.
+func paceArrivals(p *builder) {
+	slowest := (p.Traits.FrozenLimit() + p.Traits.LongestTimeout) / time.Duration(p.Callers)
+	speedup := oneOf[time.Duration](p, "scenario.arrivals", 1, 1, 4, 16, 64, 256)
+	if p.patient { // A faster pace would use up the callers before the client must have noticed the frozen node.
+		speedup = 1
+	}
+	p.Workload.ArrivalGap = slowest / speedup
 }
 
 // fitProcess adapts the run to a client in a child process, where every restart and dial is expensive.
