@@ -1,6 +1,11 @@
 package trace
 
-import "cmp"
+import (
+	"cmp"
+	"math"
+
+	"ticketing/model/wire03"
+)
 
 // A Wire is a version of the wire format.
 type Wire uint8
@@ -17,6 +22,14 @@ func (w Wire) String() string {
 		return "0.4"
 	}
 	return "0.3"
+}
+
+// MaxWait returns the longest wait that a request can carry.
+func (w Wire) MaxWait() Time {
+	if w == Wire04 {
+		return math.MaxUint8 * Second
+	}
+	return wire03.MaxSeconds * Second
 }
 
 // Wait converts a caller's requested wait to the value sent to the server. Both are in milliseconds. Wait rounds like

@@ -70,22 +70,33 @@ func (s *servers) breakFollowers() {
 	}
 }
 
-// breakLeader permanently breaks the leader, provided the remaining nodes still have a majority to elect a new one.
-func (s *servers) breakLeader() {
+// canLoseLeader reports whether there is a leader, and the remaining nodes have a majority to elect a new one.
+func (s *servers) canLoseLeader() bool {
 	working := 0
 	for _, b := range s.broken[:s.p.Nodes] {
 		if b == notBroken {
 			working++
 		}
 	}
-	n := s.server.Leader
-	if n < 0 || 2*(working-1) <= s.p.Nodes {
+	return s.server.Leader >= 0 && 2*(working-1) > s.p.Nodes
+}
+
+// breakLeader permanently breaks the leader in a random way, if the cluster can lose it.
+func (s *servers) breakLeader() {
+	if !s.canLoseLeader() {
 		return
 	}
-
 	if b := s.drawFailureMode(); b != notBroken {
-		s.injectAt(fault.BreakLeader, atNode(n))
-		s.breakNode(n, b)
+		s.injectAt(fault.BreakLeader, atNode(s.server.Leader))
+		s.breakNode(s.server.Leader, b)
+	}
+}
+
+// freezeLeader permanently freezes the leader, if the cluster can lose it.
+func (s *servers) freezeLeader() {
+	if s.canLoseLeader() {
+		s.injectAt(fault.BreakLeader, atNode(s.server.Leader))
+		s.breakNode(s.server.Leader, frozenOnAccept)
 	}
 }
 

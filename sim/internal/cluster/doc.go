@@ -46,7 +46,8 @@
 //     challenge can be late, malformed or missing, and a client can have the wrong secret.
 //   - Broken nodes: a minority of nodes may freeze or stay down permanently, reply to everything with an error, or pass
 //     the leader check and then fail every request. A node may also be slow for an entire burst. The leader may be slow
-//     to send its challenge for the entire run, up to the delay that the client claims to tolerate.
+//     to send its challenge for the entire run, up to the delay that the client claims to tolerate. After the recovery
+//     phase has used a connection for every kind of reply, the leader may freeze during a long wait.
 //   - Faults: each fault is disabled, rare or frequent in a given run (swarm testing). Package fault lists them all.
 //
 // Coverage probes count rare situations. A long sweep fails if any probe is never hit.

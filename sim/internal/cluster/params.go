@@ -35,6 +35,10 @@ type Params struct {
 	NoExpiry  bool // do not let locks expire in the recovery phase, because the user disabled lease expiry
 	Crowd     int  // peak concurrent calls per client in the recovery phase; at least 1 if Recovery is set
 
+	// FreezeIn, if positive, ends the recovery phase with a long wait, and freezes the leader this long after the wait
+	// begins. The leader is spared if the other nodes could not elect a new one.
+	FreezeIn clock.Time
+
 	Rates   Rates   // how likely each fault is
 	Budgets Budgets // maximum number of times each fault is injected per run
 

@@ -16,6 +16,10 @@ import (
 // affecting a client. A client may still run into leftover damage, such as a connection that died unnoticed. In that
 // case the usual exemptions apply and the phase continues.
 //
+// By the end of that workload, a connection has carried every kind of reply and has been idle, like a connection in
+// production. Fault bursts seldom find one with such a history, so some runs go on to freeze the leader during a long
+// wait. A client whose timers or counters went wrong along the way then fails to notice the frozen node.
+//
 // The phase is divided into stages, and each stage into turns. In each turn, every client makes one call or a batch of
 // concurrent calls. The next turn starts only when all clients are done, so that one client's load cannot starve
 // another.
@@ -33,6 +37,12 @@ const (
 	crowding             // start Params.Crowd concurrent acquires of the reserved key, which all time out
 	unblockingKey        // release the reserved key
 	beingRefused         // try to acquire the reserved key while the leader replies B (busy)
+
+	// The remaining stages run only if Params.FreezeIn is set.
+	blockingAgain   // like blockingKey, possibly after an idle period
+	freezingLeader  // start a long wait for the reserved key, during which the leader freezes
+	unblockingAgain // release the reserved key at the new leader
+
 	afterRecovery
 )
 
@@ -105,7 +115,13 @@ func (p *Params) recoveryAcquires() int {
 	if !p.Recovery {
 		return 0
 	}
-	return 2*p.recoveryAttempts() + failedKeysMax + 1 + p.Crowd + 1
+	return 2*p.recoveryAttempts() + failedKeysMax + 1 + p.Crowd + 1 + 2
+}
+
+// frozenWait returns the wait of the acquire in the freezingLeader stage, in milliseconds. If the wire format allows,
+// it lasts twice as long after the freeze as the client may take to notice.
+func (p *Params) frozenWait() uint32 {
+	return uint32(min(p.FreezeIn+2*p.Traits.FrozenLimit(), p.Traits.Wire.MaxWait()) / clock.Millisecond)
 }
 
 // Overrun returns how long a call can normally continue after its requested wait has elapsed, assuming a correct
@@ -222,7 +238,7 @@ func (w *workload) advanceRecovery() {
 // beginTurn schedules the next turn's calls. It returns false if the current stage has no calls left.
 func (w *workload) beginTurn() (begun bool) {
 	eligible := (*caller).isSpare
-	if w.recovery.stage == releasingKept || w.recovery.stage == unblockingKey {
+	if s := w.recovery.stage; s == releasingKept || s == unblockingKey || s == unblockingAgain {
 		eligible = func(v *caller) bool { return v.keeps && v.state == finished }
 	}
 
@@ -242,6 +258,9 @@ func (w *workload) beginTurn() (begun bool) {
 	if begun {
 		w.expectWorkUntil(w.queue.Now() + delay)
 	}
+	if begun && w.recovery.stage == freezingLeader {
+		w.nemesis.freezeLeaderIn(delay + w.p.FreezeIn)
+	}
 	return begun
 }
 
@@ -251,7 +270,7 @@ func (w *workload) callsInTurn(c int) int {
 	t := &r.clients[c]
 	turns, calls := 1, 1
 	switch {
-	case w.clients.all[c].closing:
+	case w.clients.all[c].closing, r.stage >= blockingAgain && w.p.FreezeIn == 0:
 		return 0
 	case r.stage == gettingLock && !t.served:
 		turns = w.p.recoveryAttempts()
@@ -283,6 +302,9 @@ func (w *workload) delayOfTurn() clock.Time {
 		// One successful call does not mean that the client has fully recovered. It may still reject calls until its
 		// longest timeout has passed since the last disturbance, so wait at least that long.
 		return w.p.Overrun()
+	case r.stage == blockingAgain && r.turn == 0 && w.p.FreezeIn > 0 && w.choose("caller.idle-before-freeze", 2) == 1:
+		// Do not always wait, because a client that closes idle connections would start again without a history.
+		return w.p.Overrun()
 	}
 	return w.p.recoveryGap()
 }
@@ -310,6 +332,13 @@ func (w *workload) callInRecovery(v *caller) {
 		lease = blockingLease
 	case crowding:
 		lease += 1000 * uint32(v.index) // Start with distinct leases so that uniqueLease need not search.
+	case beingRefused:
+		wait <<= w.choose("caller.refused-wait", 4) // A caller that retries needs several seconds to reach its limits.
+	case blockingAgain:
+		lease = blockingLease + uint32(w.p.FreezeIn/clock.Millisecond)
+	case freezingLeader:
+		wait = w.p.frozenWait()
+		w.expectWorkUntil(w.queue.Now() + 2*clock.Time(wait)*clock.Millisecond) // The client may wait it out.
 	default:
 	}
 
@@ -327,7 +356,7 @@ func (w *workload) callInRecovery(v *caller) {
 func (w *workload) holdInRecovery(v *caller, mayRelease bool) {
 	r := &w.recovery
 	r.clients[v.client].served = true
-	keeps := r.stage == blockingKey || r.stage == gettingLock && !w.p.NoExpiry
+	keeps := r.stage == blockingKey || r.stage == blockingAgain || r.stage == gettingLock && !w.p.NoExpiry
 	if mayRelease && !keeps {
 		w.schedule(v, Window{Min: w.p.recoveryGap(), Max: w.p.recoveryGap()})
 		return

@@ -2,7 +2,6 @@ package scenario
 
 import (
 	"cmp"
-	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -121,6 +120,11 @@ func fitRecovery(p *builder) {
 	}
 	p.Crowd = min(p.Crowd, cmp.Or(p.given.Callers, p.Crowd))
 
+	// The leader may freeze before the client's first heartbeat, or after several.
+	if p.Nodes >= 3 && p.Rates[fault.SilentNode] > 0 && p.rarely("scenario.freeze", 2) {
+		p.FreezeIn = logUniform(p, "scenario.freeze-in", 250*ms, 32*time.Second)
+	}
+
 	if !p.adapter.Tuned {
 		// We cannot change a third-party client's timeouts, so make the network fast enough that they do not expire.
 		// The delay must be well below the shortest timeout, because connecting takes up to five messages.
@@ -135,11 +139,7 @@ func fitRecovery(p *builder) {
 func outlastTimeouts(p *builder) {
 	w := &p.Workload
 	wait := max(time.Duration(w.WaitsMax)*ms, 2*p.Traits.FrozenLimit())
-	longest := millisMax * ms
-	if p.Traits.Wire == trace.Wire04 {
-		longest = math.MaxUint8 * time.Second
-	}
-	w.WaitsMax = uint32(min(wait, longest) / ms)
+	w.WaitsMax = uint32(min(wait, p.Traits.Wire.MaxWait()) / ms)
 	w.WaitsMin = w.WaitsMax
 	p.QuiescentIn = max(p.QuiescentIn, 12*wait)
 }
@@ -181,7 +181,7 @@ func fitProcess(p *builder) {
 func fitWire04(p *builder) {
 	limitWork(p)
 	p.Callers = min(p.Callers, 128) // each acquire uses a unique lease, which must fit in a byte
-	p.Workload.WaitWithDeadline = min(p.Workload.WaitWithDeadline, math.MaxUint8*1000)
+	p.Workload.WaitWithDeadline = min(p.Workload.WaitWithDeadline, uint32(trace.Wire04.MaxWait()/ms))
 	p.Nodes = cmp.Or(p.given.Nodes, p.Nodes|1)
 	p.Names = cluster.LoopbackNames
 	p.Aliases = false
