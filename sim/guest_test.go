@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -27,7 +28,7 @@ const guestPause = 100 * time.Nanosecond
 
 func guestAdapter() *adapter.Adapter {
 	a := *core.Default
-	a.Guest, a.Tuned = true, true
+	a.Guest, a.Tuned, a.Core = true, true, false
 	a.New = func() adapter.Client { return &coreAsGuest{Client: core.Default.New().(*core.Client)} }
 	return &a
 }
@@ -46,11 +47,12 @@ func (c *coreAsGuest) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect,
 	if c.setup.Preempter.Distance().Points > 0 { // It has no goroutine that would really sleep.
 		c.setup.Preempter.Preempted("a step", guestPause)
 	}
-	if in.Kind != adapter.Acquire || !in.Cancelled {
+	isValid := wire.CheckKey(in.Key) == nil && max(in.Wait, in.Lease) <= wire.MaxSeconds*1000
+	if in.Kind != adapter.Acquire || !in.Cancelled && isValid {
 		return c.Client.Step(now, in)
 	}
 	effects, err := c.Client.Step(now, &adapter.Input{Kind: adapter.Tick})
-	refusal := adapter.Effect{Kind: adapter.Return, Op: in.Op, Outcome: trace.NotSent, Cause: trace.CauseCancelled}
+	refusal := adapter.Effect{Kind: adapter.Return, Op: in.Op, Outcome: trace.NotSent}
 	return append(effects, refusal), err
 }
 

@@ -54,7 +54,7 @@ func TestEachFaultCanBeInjectedAlone(t *testing.T) {
 		case row.Needs == fault.Process, row.Needs == fault.WallClock:
 			continue // TestFindsTheBugsOfADriver needs these
 		case row.Needs == fault.Guest, row.Needs == fault.Contexts, row.Needs == fault.Preemptible,
-			row.Needs == fault.TLS:
+			row.Needs == fault.PublicAPI, row.Needs == fault.TLS:
 			client = guestAdapter()
 		case row.Needs == fault.Wire04:
 			client = adapter04("")

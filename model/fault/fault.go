@@ -134,6 +134,7 @@ const (
 	WallClock   Need = "a client with a wall clock"
 	Guest       Need = "a Go client that runs as WebAssembly"
 	Process     Need = "a driver"
+	PublicAPI   Need = "a guest or a driver"
 	InProcess   Need = "a Go client on wire 0.3 and a short run"
 	Contexts    Need = "a Go client that runs as WebAssembly and can cancel"
 	Preemptible Need = "a guest or a driver that can cancel"

@@ -57,7 +57,8 @@ const (
 	// Caller events. All of these also set Client, Incarnation and Op.
 
 	// A caller calls Acquire. Sets Key, Wait, Lease, Deadline, Recovery and Promised. Wait and Lease are the caller's
-	// values, before rounding (see rule seconds in client/POLICY.md).
+	// values, before rounding (see rule seconds in client/POLICY.md). Under fault.BadArgument, Word is the key that the
+	// caller passed, which may be an invalid variation of Key.
 	AcquireCalled // acquire-called
 	// A caller calls Release. Sets Key, Token and Promised.
 	ReleaseCalled // release-called

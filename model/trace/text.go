@@ -97,8 +97,11 @@ func (e *Event) callSentence() string {
 	caller := CallerText(e.Client, e.Op)
 	switch e.Kind {
 	case AcquireCalled:
-		text := fmt.Sprintf("%s calls acquire: lock %s, wait %d ms, lease %d ms",
-			caller, KeyText(e.Key), e.Wait, e.Lease)
+		lock := "lock " + KeyText(e.Key)
+		if e.Fault == fault.BadArgument {
+			lock = fmt.Sprintf("key %s (%s)", Quote(e.Word), sizeText(len(e.Word)))
+		}
+		text := fmt.Sprintf("%s calls acquire: %s, wait %d ms, lease %d ms", caller, lock, e.Wait, e.Lease)
 		if e.Deadline > 0 {
 			text += ", deadline in " + Span(e.Deadline)
 		}

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"ticketing/model/wire03"
+	"ticketing/model/wire04"
 )
 
 // A Wire is a version of the wire format.
@@ -28,6 +29,14 @@ func (w Wire) String() string {
 func (w Wire) MaxWait() Time {
 	if w == Wire04 {
 		return math.MaxUint8 * Second
+	}
+	return wire03.MaxSeconds * Second
+}
+
+// MaxLease returns the longest lease that a request can carry.
+func (w Wire) MaxLease() Time {
+	if w == Wire04 {
+		return wire04.MaxLease * Second
 	}
 	return wire03.MaxSeconds * Second
 }

@@ -187,7 +187,7 @@ func parse(buf []byte, m *wire.Message, op wire.Op, headerSize int) (int, error)
 	switch {
 	case headerSize == 0 && (len(tail) == 0 || !utf8.Valid(tail)):
 		return 0, wire.ErrTail
-	case headerSize > 0 && !validKey(tail):
+	case headerSize > 0 && !ValidKey(tail):
 		return 0, wire.ErrKey
 	case op == wire.OpAcquire && be.Uint16(header[2:]) == 0:
 		return 0, wire.ErrLease
@@ -228,11 +228,10 @@ func split(buf []byte, start int) (tail []byte, n int, err error) {
 	return nil, 0, nil
 }
 
-// validKey reports whether the tail of a frame is a valid key. There is no need to check for line feeds, because a line
-// feed would have ended the frame.
-func validKey(tail []byte) bool {
-	if len(tail) == 0 || len(tail) > MaxKey {
+// ValidKey reports whether key is 1 to MaxKey bytes of UTF-8 without a space, CR or LF.
+func ValidKey(key []byte) bool {
+	if len(key) == 0 || len(key) > MaxKey {
 		return false
 	}
-	return bytes.IndexByte(tail, ' ') < 0 && bytes.IndexByte(tail, '\r') < 0 && utf8.Valid(tail)
+	return !bytes.ContainsAny(key, " \r\n") && utf8.Valid(key)
 }

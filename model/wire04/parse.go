@@ -124,7 +124,7 @@ func validate(m *wire.Message) error {
 		return ErrID
 	case hasKey(m.Op) && wire.CheckKey(string(m.Key)) != nil:
 		return ErrKey
-	case l.times && (m.Lease == 0 || m.Lease > maxLease):
+	case l.times && (m.Lease == 0 || m.Lease > MaxLease):
 		return ErrLease
 	case l.token && m.Token == 0:
 		return ErrToken

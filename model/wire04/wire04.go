@@ -26,7 +26,7 @@ import (
 const (
 	HeaderSize = 3                 // bytes before the body of a frame
 	maxFrame   = HeaderSize + 2081 // bytes in the longest frame, a key set release
-	maxLease   = 250               // seconds in a lease
+	MaxLease   = 250               // seconds in a lease
 	minSecret  = 16                // bytes in a non-empty secret
 )
 

@@ -13,7 +13,7 @@ import (
 //
 //   - A connection fails, through a failed dial or write, a fatal frame, an error reply or a disconnect.
 //   - A caller gives up, through cancellation, a deadline or Close.
-//   - A call ends without a result, or a reply arrives after its caller gave up.
+//   - A valid call ends without a result, or a reply arrives after its caller gave up.
 //   - An operation waits, or the client is held up, long enough for a timeout to fire.
 //   - A background release is in flight. The trace does not show when it may time out.
 //
@@ -161,7 +161,7 @@ func isDisturbance(v *check.View) bool {
 // call or closing an unusable connection.
 func isAftermath(v *check.View) bool {
 	if v.Event.Kind == trace.OutcomeReached {
-		return v.Call != nil && (!hasResult(v) || v.Event.Outcome == trace.Declined)
+		return v.Call != nil && (!hasResult(v) || v.Event.Outcome == trace.Declined) && !refusesInvalidCall(v)
 	}
 	return v.Event.Kind == trace.ConnClosed && v.Conn != nil && !v.Conn.IsUsable()
 }

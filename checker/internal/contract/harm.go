@@ -18,7 +18,7 @@ import (
 // the report cites the rule for that reply instead.
 func checkFailure(v *check.View, d *disturbance) {
 	call := v.Call
-	if !d.isUndisturbed(v, call) && !d.hasUnracedReply(v, call) || v.IsShared(call) {
+	if !d.isUndisturbed(v, call) && !d.hasUnracedReply(v, call) || v.IsShared(call) || refusesInvalidCall(v) {
 		return
 	}
 	switch {

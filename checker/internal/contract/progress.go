@@ -4,6 +4,7 @@ import (
 	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
@@ -128,7 +129,7 @@ func (k *inactivity) observe(v *check.View) {
 	switch e := v.Event; {
 	case k.since.Step == 0 || endsInactivity(v):
 		*k = inactivity{since: v.Now()}
-	case e.Kind == trace.AcquireCalled && k.call.Kind == trace.Nothing:
+	case e.Kind == trace.AcquireCalled && k.call.Kind == trace.Nothing && e.Fault != fault.BadArgument:
 		busy := func(conn *facts.Conn) bool { return conn.Down || conn.Writing || !conn.Greeted }
 		idle := len(v.Requests) == 0 && len(v.Calls) < v.Traits.Capacity && facts.First(v.Conns, busy) == nil
 		if idle && v.HasPassed(k.since, 2*v.Traits.LongestTimeout) {

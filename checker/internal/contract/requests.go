@@ -15,7 +15,8 @@ import (
 // This file checks that outgoing frames follow the rules in PROTOCOL.md:
 //
 //   - Every frame must be valid (rule fatal).
-//   - An acquire must carry the caller's key, wait and lease (rule terms).
+//   - An acquire must carry the caller's key, wait and lease, so a call with arguments that the wire cannot carry must
+//     be refused (rule terms).
 //   - The client must not send an acquire that was called with a cancelled context or after Close (rules cancel and
 //     closes).
 
@@ -75,6 +76,14 @@ func checkAcquireWanted(v *check.View) {
 	}
 }
 
+// refusesInvalidCall reports whether the returning call is refused because the wire cannot carry its arguments. The
+// refusal needs no other justification. It is not a disturbance, so it does not justify failing any other call.
+func refusesInvalidCall(v *check.View) bool {
+	outcome := v.Event.Outcome
+	isRefusal := outcome == trace.NotSent || outcome == trace.Refused || outcome == trace.Failed
+	return v.Call.Invalid && v.Call.Conn == 0 && isRefusal
+}
+
 // checkTerms compares an acquire frame with its caller's arguments.
 func checkTerms(v *check.View) {
 	if v.Event.Frame == wire.OpAcquire && v.Call != nil {
@@ -87,6 +96,9 @@ func checkTerms(v *check.View) {
 // it reports the first difference as a violation and returns false.
 func compareTerms(v *check.View, call *facts.Call) (same bool) {
 	switch e := v.Event; {
+	case call.BadKey:
+		v.Fail(rule.Terms, call.Called, "the caller passed an invalid key, but the client wrote an acquire of %s",
+			lockText(v))
 	case int32(e.Key) != call.Key:
 		v.Fail(rule.Terms, call.Called, "the caller asked for %s, but the frame names %s",
 			keyText(v, int16(call.Key)), lockText(v))

@@ -169,6 +169,7 @@ func (k *unwritten) observe(v *check.View) {
 
 func (k *unwritten) recordReturn(v *check.View) {
 	switch call := v.Call; {
+	case refusesInvalidCall(v): // A request that appears later belongs to no call, even if the outcome was Failed.
 	case !call.Release && call.Stage == facts.Queued && (!call.Sent || call.Tainted):
 		tag := facts.MatchKey{Key: call.Key, ID: uint64(facts.CeilSeconds(call.Lease))}
 		a := k.acquires.Add(tag)

@@ -150,6 +150,10 @@ type Call struct {
 	Lease    trace.Time
 	Recovery uint8 // recovery phase attempts remaining, including this one; 0 for other calls
 
+	// BadKey is true if the caller passed an invalid variation of the key. Invalid is true if the wire cannot carry the
+	// key, the lease or the wait, so that the client may refuse the call.
+	BadKey, Invalid bool `state:"unused: guests"`
+
 	Start       Moment
 	Deadline    Moment // the caller's deadline, or Never
 	ChangedAt   Moment `state:"unused: slack"` // when the call entered its current stage

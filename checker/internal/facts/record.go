@@ -232,6 +232,10 @@ func (c *Client) recordCall(e *trace.Event) {
 	} else if e.Deadline != 0 {
 		call.Deadline = c.at(e.Local + e.Deadline)
 	}
+	if e.Fault == fault.BadArgument {
+		call.BadKey = !wire03.ValidKey(e.Word)
+		call.Invalid = call.BadKey || call.Lease > c.Traits.Wire.MaxLease() || call.Wait > c.Traits.Wire.MaxWait()
+	}
 	if e.Fault == fault.DoneContext {
 		call.DoneBefore = true
 		c.recordCancel(e, call)

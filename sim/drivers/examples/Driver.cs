@@ -38,6 +38,10 @@ async Task<string> Call(string[] words)
             _ => "indeterminate",
         };
     }
+    catch (ArgumentOutOfRangeException e)
+    {
+        return $"refused {e.ParamName}";
+    }
     catch (Exception e)
     {
         bool expected = e is IOException or SocketException or OperationCanceledException;
@@ -50,6 +54,9 @@ class Client(string secret, IPEndPoint addr)
 {
     public Task<(char Op, ulong Token)> Acquire(string key, int wait, int lease)
     {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(Encoding.UTF8.GetByteCount(key), 128, nameof(key));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(wait, 0xffff);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(lease, 0xffff);
         byte[] terms = [(byte)(wait >> 8), (byte)wait, (byte)(lease >> 8), (byte)lease];
         return Exchange([(byte)'A', .. terms, .. RandomNumberGenerator.GetBytes(8)], key, wait);
     }

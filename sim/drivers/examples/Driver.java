@@ -45,6 +45,8 @@ public final class Driver {
                 case 'N' -> "not-found";
                 default -> "indeterminate";
             };
+        } catch (IllegalArgumentException e) {
+            return "refused " + e.getMessage();
         } catch (IOException e) {
             return "indeterminate " + e.getClass().getSimpleName();
         } catch (Exception e) {
@@ -61,6 +63,8 @@ record Client(String secret, String addr) {
     static final SecureRandom owners = new SecureRandom();
 
     Reply acquire(String key, int wait, int lease) throws IOException, GeneralSecurityException {
+        if (key.getBytes(UTF_8).length > 128) throw new IllegalArgumentException("the key is too long");
+        if (Math.max(wait, lease) > 0xffff) throw new IllegalArgumentException("the wait or lease is too long");
         var head = ByteBuffer.allocate(5).put((byte) 'A').putShort((short) wait).putShort((short) lease);
         return exchange(head.array(), owners.nextLong(), key, wait);
     }
@@ -75,8 +79,8 @@ record Client(String secret, String addr) {
         var channel = SocketChannel.open();
         var timer = timers.schedule(() -> { channel.close(); return null; }, wait + 2, TimeUnit.SECONDS);
         try (channel) {
-            String[] hostAndPort = addr.split(":");
-            channel.connect(new InetSocketAddress(hostAndPort[0], Integer.parseInt(hostAndPort[1])));
+            var node = URI.create("tcp://" + addr);
+            channel.connect(new InetSocketAddress(node.getHost(), node.getPort()));
             var in = new DataInputStream(new BufferedInputStream(Channels.newInputStream(channel)));
             var out = new BufferedOutputStream(Channels.newOutputStream(channel));
 

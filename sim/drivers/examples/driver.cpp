@@ -23,11 +23,14 @@ struct Reply {
 // Client is a minimal lock client that opens a new connection to a single node for each call.
 class Client {
 public:
-    Client(string secret, string addr)
-        : secret(secret),
-          node(asio::ip::make_address(addr.substr(0, addr.find(':'))), std::stoi(addr.substr(addr.find(':') + 1))) {}
+    Client(string secret, string addr) : secret(secret) {
+        string host = addr.substr(0, addr.rfind(':')), port = addr.substr(host.size() + 1);
+        if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
+        node = tcp::endpoint(asio::ip::make_address(host), std::stoi(port));
+    }
 
     awaitable<Reply> acquire(string key, int wait, int lease) {
+        if (key.size() > 128 || std::max(wait, lease) > 0xffff) throw std::invalid_argument("too long");
         return exchange("A" + big_endian(wait, 2) + big_endian(lease, 2), owners(), key, wait);
     }
 
@@ -110,6 +113,8 @@ awaitable<void> handle_command(string line) {
             grants[op] = {argument, reply.token};
             outcome = "granted " + std::to_string(reply.token);
         }
+    } catch (std::invalid_argument &e) {
+        outcome = string("refused ") + e.what();
     } catch (std::system_error &e) {
         std::cerr << e.what() << "\n";
     } catch (std::exception &e) {

@@ -9,10 +9,15 @@ class Client
 
   def initialize(secret, addr)
     @secret = secret
-    @host, @port = addr.split(':')
+    host, _, @port = addr.rpartition(':')
+    @host = host.delete('[]')
   end
 
-  def acquire(key, wait, lease) = exchange(['A', wait, lease].pack('ann'), rand(2**64), key, wait)
+  def acquire(key, wait, lease)
+    raise RangeError, 'too long' if key.bytesize > 128 || [wait, lease].max > 0xffff
+
+    exchange(['A', wait, lease].pack('ann'), rand(2**64), key, wait)
+  end
 
   def release(key, token) = exchange('R', token, key, 0)
 
@@ -47,6 +52,8 @@ def acquire(client, op, key, wait, lease)
 
   GRANTS[op] = [key, token]
   "granted #{token}"
+rescue RangeError => e
+  "refused #{e.message}"
 end
 
 def release(client, acquire_op)

@@ -71,8 +71,8 @@
 //   - Bytes corrupted or reordered in transit, which TCP and TLS prevent. Only nodes forge replies.
 //   - More than one pause, one crashed node or one partition at a time. Simultaneous faults mask each other, and a
 //     client sees the same events when the faults occur in sequence.
-//   - Invalid arguments, or releases with another grant's key or token. Unit tests cover the former, and package client
-//     makes the latter impossible.
+//   - Negative durations, a lease of 0, or releases with another grant's key or token. The protocol does not say what
+//     the durations mean, and package client makes such releases impossible.
 //   - More than 1,536 callers per client, or filling the held-grant table at its default size of 4,096.
 //   - Overflow of a token or dial counter, which would take 584 years at one increment per nanosecond. Owners do wrap
 //     around.

@@ -225,8 +225,8 @@ func (w *workload) hasWork(v *caller) bool { return v.left > 0 || w.opsLeft > 0 
 // workload.
 func (w *workload) mayClose() bool { return w.opsLeft <= 100 }
 
-// acquire makes v call Acquire with a random key, wait and lease. Faults may add a deadline, pass a context that is
-// already done, or cancel the call later.
+// acquire makes v call Acquire with a random key, wait and lease. Faults may add a deadline, pass a bad argument or
+// a context that is already done, or cancel the call later.
 func (w *workload) acquire(v *caller) {
 	p := &w.p.Workload
 	v.left = max(0, v.left-1)
@@ -247,7 +247,11 @@ func (w *workload) acquire(v *caller) {
 		injected = fault.Deadline
 		e.Deadline = p.Deadline
 		in.Deadline = w.deadlineIn(v, p.Deadline)
-	} else if w.draws(fault.DoneContext) {
+	}
+	if w.draws(fault.BadArgument) {
+		injected = fault.BadArgument
+		w.spoilArgument(e, in)
+	} else if !hasDeadline && w.draws(fault.DoneContext) {
 		injected = fault.DoneContext
 		e.Deadline = w.endContext(v, in)
 	}

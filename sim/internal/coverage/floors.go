@@ -24,7 +24,7 @@ func Floor(s spec.Spec, probe string) (seeds uint64) {
 	switch fault.Named(probe).Row().Needs {
 	case fault.Process, fault.WallClock, fault.Wire04: // the core supports none of these
 		return 0
-	case fault.Guest, fault.Contexts, fault.Preemptible, fault.TLS: // the core does not run as a guest
+	case fault.Guest, fault.Contexts, fault.Preemptible, fault.PublicAPI, fault.TLS: // the core does not run as a guest
 		return 0
 	}
 	f := cmp.Or(rare[probe], common)

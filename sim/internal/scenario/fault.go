@@ -143,6 +143,8 @@ func meets(t *trace.Traits, a *adapter.Adapter, need fault.Need) bool {
 		return a.Guest && a.Tuned
 	case fault.Process:
 		return t.Sockets
+	case fault.PublicAPI: // the core relies on package client to check its arguments
+		return a.Guest || t.Sockets
 	case fault.InProcess: // a driver process may redial in a tight loop while a node keeps rejecting it
 		return !t.Sockets && t.Wire == trace.Wire03
 	}

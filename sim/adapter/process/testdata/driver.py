@@ -57,7 +57,7 @@ def request(op, frame, wait):
     def register():
         waiters.append(lambda reply: (replies.append(reply), done.release()))
 
-    conn = socket.socket()
+    conn = socket.socket(socket.AF_INET6 if b":" in address[0] else socket.AF_INET)
     try:
         conn.connect(address)
         nonce = read_line(conn, 0).split(b"\n")[0].partition(b" ")[2]
@@ -90,13 +90,16 @@ def request(op, frame, wait):
 
 
 def acquire(op, key, wait, lease):
+    if len(key.encode()) > 128 or max(int(wait), int(lease)) > 0xFFFF and BUG != "clamps":
+        return "refused"
+    wait, lease = min(int(wait), 0xFFFF), min(int(lease), 0xFFFF)
     began = now()
-    reply = request(op, struct.pack(">cHH8s", b"A", int(wait), int(lease), os.urandom(8)) + key.encode(), int(wait))
+    reply = request(op, struct.pack(">cHH8s", b"A", wait, lease, os.urandom(8)) + key.encode(), wait)
     if reply[:1] != b"A":
         return {b"T": "timed-out", b"B": "busy"}.get(reply[:1], "failed")
     held[op] = reply[1:9] + key.encode()
     spent = 0 if BUG == "valid-from-reply" else now() - began
-    return f"granted {int.from_bytes(reply[1:9], 'big')} {max(0, int(1000 * (int(lease) - spent)))}"
+    return f"granted {int.from_bytes(reply[1:9], 'big')} {max(0, int(1000 * (lease - spent)))}"
 
 
 def release(op, grant):
@@ -113,8 +116,8 @@ for line in sys.stdin:
     words = line.split()
     if words[0] == "new":
         secret = b"" if words[1] == "-" else words[1].encode()
-        host, port = words[2].split(":")
-        address = host.encode(), int(port)
+        host, port = words[2].rsplit(":", 1)
+        address = host.strip("[]").encode(), int(port)
     elif words[0] == "cancel":  # This driver handles a cancel correctly only after the call has returned.
         listeners.get(words[1], lambda: None)()
     else:

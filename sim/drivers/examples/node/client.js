@@ -20,8 +20,8 @@ const DEFAULTS = {
   orphanTimeout: 30000,
 };
 
-// LockError describes a failed call. Its code is TIMED_OUT, BUSY, NOT_SENT or INDETERMINATE. If the call got no reply,
-// reason explains why.
+// LockError describes a failed call. Its code is TIMED_OUT, BUSY, INVALID_ARGUMENT, NOT_SENT or INDETERMINATE. If the
+// call got no reply, reason explains why.
 class LockError extends Error {
   constructor(code, reason) {
     super(reason ? `${code}: ${reason}` : code);
@@ -159,8 +159,9 @@ class Client extends EventEmitter {
 
   // acquire resolves to { key, token, remaining(), release() }. wait and lease are in seconds.
   async acquire(key, { wait = 10, lease = 30, signal } = {}) {
-    if (!wire.validKey(key)) throw new TypeError('invalid key');
-    if (!(wait >= 0 && wait <= 0xffff && lease > 0 && lease <= 0xffff)) throw new RangeError('invalid wait or lease');
+    if (!wire.validKey(key)) throw new LockError('INVALID_ARGUMENT', 'key');
+    if (!(wait >= 0 && wait <= 0xffff)) throw new LockError('INVALID_ARGUMENT', 'wait');
+    if (!(lease > 0 && lease <= 0xffff)) throw new LockError('INVALID_ARGUMENT', 'lease');
     const waitUntil = performance.now() + wait * 1000;
     const cmd = { kind: 'acquire', key, id: this.#nextOwner++, lease: Math.ceil(lease), waitUntil };
     const { op, token } = await this.#submit(cmd, Math.max(wait * 1000, this.#options.offlineTimeout), signal);

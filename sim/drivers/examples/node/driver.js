@@ -14,6 +14,7 @@ const calls = new Map(); // Entries outlive their calls, because a signal can be
 
 function outcome(verb, error) {
   if (error.name === 'AbortError') return 'cancelled';
+  if (error.code === 'INVALID_ARGUMENT') return `refused ${error.reason}`;
   if (!(error instanceof LockError)) return `crashed ${error}`;
   const notSent = verb === 'acquire' ? 'refused' : 'failed';
   const name = { TIMED_OUT: 'timed-out', BUSY: 'busy', INDETERMINATE: 'indeterminate', NOT_SENT: notSent };
