@@ -127,7 +127,8 @@ func affectsClient(e *trace.Event) bool {
 	case trace.ClientCrashed, trace.ClientStopped, trace.ClockJumped:
 		return e.Client != trace.None
 	case trace.FaultInjected:
-		return e.Fault.Row().Suspends || e.Fault == fault.DataWithEnd || e.Fault == fault.TLSFailure
+		f := e.Fault
+		return f.Row().Suspends || f == fault.DataWithEnd || f == fault.TLSFailure || f == fault.SlowClose
 	}
 	return false
 }

@@ -131,8 +131,8 @@ type Setup struct {
 	Preempter Preempter
 	// MaybeInject reports whether to inject the given fault on conn and, if so, records the fault in the trace.
 	// Adapters that simulate transport faults themselves call it during a Step, at each point where the fault could
-	// occur. MaybeInject may be nil.
-	MaybeInject func(f fault.Fault, conn trace.ConnID) bool
+	// occur. If the fault blocks an operation, pause is its duration on the client's clock. MaybeInject may be nil.
+	MaybeInject func(f fault.Fault, conn trace.ConnID) (injected bool, pause trace.Time)
 	// Probes counts the client's coverage probes. It may be nil.
 	Probes *probe.Counts
 }

@@ -189,6 +189,9 @@ func mayTimeOut(v *check.View) bool {
 	if delay := v.RecentDelay(); delay > 0 && delay >= limit {
 		return true
 	}
+	if v.IsClosing() && v.MayHavePassed(v.ClosingSince, limit) {
+		return true
+	}
 	for i := range v.Calls {
 		if v.MayHavePassed(earliestTimeout(v, &v.Calls[i]), 0) {
 			return true

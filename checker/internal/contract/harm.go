@@ -140,7 +140,7 @@ func (k *delay) check(v *check.View, d *disturbance) {
 		return call.NeedsRequest() && v.HasReacted(call.Start) && d.hasFoundReady(v, call) && !v.IsShared(call)
 	})
 	// A batching client may wait again after each write completes, so its slack starts over.
-	justWrote := v.IsWriting() || v.HasSlack() && !v.HasReacted(v.WroteAt)
+	justWrote := v.IsBlocked() || v.HasSlack() && !v.HasReacted(v.WroteAt)
 	if call == nil || justWrote || facts.First(v.Conns, justFreedSlot) != nil {
 		return
 	}

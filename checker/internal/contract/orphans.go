@@ -78,7 +78,7 @@ func (k *orphans) observe(v *check.View, d *disturbance) {
 	case trace.StepEnded:
 		// Lower our estimate of the release lane's length. The client has had time to write every queued release, and
 		// d.ready implies that none is still in flight.
-		if k.load > 0 && d.ready && v.HasReacted(d.readyFrom) && !v.IsWriting() {
+		if k.load > 0 && d.ready && v.HasReacted(d.readyFrom) && !v.IsBlocked() {
 			k.load = len(k.outstanding)
 			k.overflows = min(k.overflows, len(k.outstanding))
 		}
@@ -193,7 +193,7 @@ func (o *orphan) updateMissed(v *check.View) {
 	case !isReady(v) || v.FindConn(o.overtakenOn) == nil || v.MayHavePassed(o.arrivedAt, minGiveUpDelay(v)):
 		o.overtakenOn = 0
 	default:
-		o.missed = v.HasReacted(o.overtakenAt) && !v.IsWriting()
+		o.missed = v.HasReacted(o.overtakenAt) && !v.IsBlocked()
 	}
 }
 

@@ -88,7 +88,7 @@ func (k *racedGrant) check(v *check.View) {
 	if !k.missed {
 		unblocked := v.Now().Unblocked - k.at.Unblocked
 		k.pending = isReady(v) && !v.MayHavePassed(k.at, minGiveUpDelay(v)+unblocked)
-		k.missed = k.pending && !v.IsWriting() && v.HasReacted(k.at)
+		k.missed = k.pending && !v.IsBlocked() && v.HasReacted(k.at)
 	}
 	if k.missed && v.HasPassed(k.at, v.Traits.ShortestTimeout) {
 		v.Omit(rule.Orphan, v.EventOf(&k.delivery), facts.RefOfKind(trace.OutcomeReached),

@@ -125,7 +125,7 @@ func checkCallsEnd(v *check.View) {
 		limit := 2*(call.Wait+trace.Second) + 4*v.Traits.LongestTimeout
 		switch {
 		case call.Tainted:
-		case v.HasPassed(call.Deadline, 0) && !mayWaitForTransport(v, call) && (!v.HasSlack() || !v.IsWriting()):
+		case v.HasPassed(call.Deadline, 0) && !mayWaitForTransport(v, call) && (!v.HasSlack() || !v.IsBlocked()):
 			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called,
 				"the call did not return by its caller's deadline")
 		case v.Event.Kind == trace.RunEnded:

@@ -45,8 +45,8 @@ func (m Moment) Add(span trace.Time) Moment {
 // but its running time advances by only 5 ms.
 //
 // Unblocked time determines whether the client has used up its slack, the time it is allowed for reacting to an input.
-// It is like running time, but also stops while a write is pending, because a single-threaded client can do nothing
-// else while a write blocks.
+// It is like running time, but also stops while a write or a connection's Close is pending, because a single-threaded
+// client can do nothing else while either blocks.
 type Clock struct {
 	Step    int64      `state:"neutral: only its order matters"` // the number of the client's current step
 	Reading trace.Time `state:"unused: delays of a client"`      // the time on the client's clock
@@ -77,11 +77,15 @@ func (c *Client) advance(reading trace.Time) (slept trace.Time) {
 		return 0
 	}
 	slept = c.sleptUntil(reading)
+	wasClosing := c.IsClosing()
 	c.Highest = reading
 	c.Running += slept
+	if wasClosing { // No event marks the return of a connection's Close, so it may be now.
+		c.WroteAt, c.EndedAt = c.Now(), c.Now()
+	}
 	switch {
 	case !c.HasSlack():
-	case !c.IsWriting():
+	case !wasClosing && !c.IsBlocked():
 		c.unblocked += slept
 	case c.unblocked == c.blockedAt:
 		c.blocked += passed

@@ -67,9 +67,13 @@ type Client struct {
 	HighestToken uint64 // the highest token delivered for a caller
 	MostConns    int    // peak number of concurrently usable connections
 	FirstDialAt  Moment `state:"unused: slack"` // when the client first dialed
-	EndedAt      Moment // when a connection last ended
+	EndedAt      Moment // when a connection last ended, or was last blocked in its Close
 	OpenUntil    Moment `state:"unused: slack"` // when an established connection last ended
-	WroteAt      Moment `state:"unused: slack"` // when a write last ended
+	WroteAt      Moment `state:"unused: slack"` // when a write last ended, or a connection's Close was last blocked
+
+	// ClosingSince is when the first of the pending Close calls on the client's connections began to block.
+	ClosingSince Moment     `state:"unused: guests"`
+	closingUntil trace.Time `state:"unused: guests"` // the clock reading at which the last of them returns
 
 	owners    Table[Owner]     // every owner ID the client has written
 	grants    Table[Grant]     // every grant the client may know about, by key and token
@@ -355,9 +359,12 @@ func (c *Client) IsChecking(conn *Conn) bool {
 	return First(c.Requests, func(req *Request) bool { return req.IsLeaderCheck() && req.Conn == conn.ID }) != nil
 }
 
-// IsWriting reports whether a write is pending on any connection, including connections that are down.
-func (c *Client) IsWriting() bool {
-	return First(c.Conns, func(conn *Conn) bool { return conn.Writing }) != nil
+// IsClosing reports whether the client is blocked in a connection's Close; see fault.SlowClose.
+func (c *Client) IsClosing() bool { return c.Highest < c.closingUntil }
+
+// IsBlocked reports whether a write or a Close is pending on any connection, including connections that are down.
+func (c *Client) IsBlocked() bool {
+	return c.IsClosing() || First(c.Conns, func(conn *Conn) bool { return conn.Writing }) != nil
 }
 
 // OwnerOf returns the record for an owner ID and reports whether the client ever wrote that ID.

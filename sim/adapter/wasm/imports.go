@@ -47,7 +47,7 @@ var guestImports = []hostFunc{
 	{passesImport, types{i32, i32}, types{i32}, (*machine).passes},
 	{"preempt", types{i32, i32}, types{i64}, (*machine).preempt},
 	{"choose", types{i32, i32, i32}, types{i32}, (*machine).choose},
-	{"strikes", types{i32, i32, i64}, types{i32}, (*machine).maybeInject},
+	{"inject", types{i32, i32, i64}, types{i64}, (*machine).maybeInject},
 	{"timer_set", nil, types{i32}, (*machine).timerSet},
 }
 
@@ -167,14 +167,17 @@ func (m *machine) choose(args []uint64) uint64 {
 	return uint64(m.scheduler.choose("guest."+string(m.at(args[0], args[1])), 0, int(int32(args[2]))))
 }
 
-// maybeInject(address, size, conn) returns 1 if the named fault should be injected on conn now; see
-// [adapter.Setup.MaybeInject]. Faults are identified by name because their numbers change whenever a fault is added.
+// maybeInject(address, size, conn) decides whether to inject the named fault on conn now; see
+// [adapter.Setup.MaybeInject]. It returns the fault's pause, which is usually 0, or -1 if the fault is not injected.
+// Faults are identified by name because their numbers change whenever a fault is added.
 func (m *machine) maybeInject(args []uint64) uint64 {
 	f := fault.Named(string(m.at(args[0], args[1])))
-	if m.transportFault != nil && m.transportFault(f, trace.ConnID(args[2])) {
-		return 1
+	if m.transportFault != nil {
+		if injected, pause := m.transportFault(f, trace.ConnID(args[2])); injected {
+			return uint64(pause)
+		}
 	}
-	return 0
+	return api.EncodeI64(-1)
 }
 
 // timerSet() returns 1 if the guest had a pending timer when it last became idle.

@@ -47,7 +47,7 @@ type machine struct {
 	log       clientlog.Log
 	findings  []*trace.Failure // reported by the guest in the latest step
 
-	transportFault func(fault.Fault, trace.ConnID) bool // see adapter.Setup.MaybeInject
+	transportFault func(fault.Fault, trace.ConnID) (bool, trace.Time) // see adapter.Setup.MaybeInject
 
 	// Per-step state.
 	countsSync bool // the active preemption countdown is the one for synchronization points

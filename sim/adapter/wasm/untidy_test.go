@@ -15,12 +15,15 @@ import (
 
 // logOf starts c, delivers the inputs, and returns the acquire's output. It injects f at the first opportunity.
 func logOf(t *testing.T, c adapter.Client, f fault.Fault, inputs ...adapter.Input) []string {
-	maybeInject := func(asked fault.Fault, _ trace.ConnID) bool {
+	maybeInject := func(asked fault.Fault, _ trace.ConnID) (bool, trace.Time) {
 		if asked != f {
-			return false
+			return false, 0
 		}
 		f = fault.None
-		return true
+		if asked == fault.SlowClose {
+			return true, time.Second
+		}
+		return true, 0
 	}
 	require.NoError(t, c.Start(0, &adapter.Setup{
 		Addrs: []string{"a:1"}, Source: &choice.Replay{}, MaybeInject: maybeInject,
@@ -49,6 +52,11 @@ func TestTransportFaults(t *testing.T) {
 	} {
 		require.Equal(t, want, logOf(t, c, f, call, opened, received, ended), f)
 	}
+
+	require.Equal(t, []string{dialed, data, eof}, logOf(t, c, fault.SlowClose, call, opened, received, ended))
+	_, err := c.Step(c.Deadline(), &adapter.Input{Kind: adapter.Tick})
+	require.NoError(t, err)
+	require.Equal(t, []string{closed}, c.(adapter.Logger).TakeLog())
 
 	ended.Failed = true
 	require.Equal(t, []string{"dial: io: read/write on closed pipe"}, logOf(t, c, fault.OddError, call, ended))

@@ -243,16 +243,25 @@ func (cs *clients) reserve(c int, id trace.ConnID, size int) (accepted int, paus
 
 // transportFault implements [adapter.Setup.MaybeInject] for client c. It randomly decides whether fault f occurs on the
 // given connection and, if so, records it. The adapter is responsible for simulating the fault.
-func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) bool {
+func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) (injected bool, pause trace.Time) {
 	cs.leave() // This is a callback from the client into simulator code.
-	injected := cs.withStream(choice.Network).draws(f)
-	if injected {
-		cs.begin(trace.FaultInjected, c).Conn = id
+	transport := cs.withStream(choice.Network)
+	if injected = transport.draws(f); injected {
+		if f == fault.SlowClose {
+			pause = closePauses[transport.choose("conn.close-pause", len(closePauses))]
+		}
+		v := cs.begin(trace.FaultInjected, c)
+		v.Conn = id
+		v.Pause = pause
 		cs.inject(f)
 	}
 	cs.enter()
-	return injected
+	return injected, pause
 }
+
+// closePauses lists how long the SlowClose fault can block. The longest is the time that crypto/tls allows for writing
+// its closing alert to a peer that has stopped reading.
+var closePauses = [...]clock.Time{10 * clock.Millisecond, 300 * clock.Millisecond, clock.Second, 5 * clock.Second}
 
 // write starts a write for client c. It emits an event for each request that ends in this write and hands the bytes to
 // the network. In a later step, the network reports how many bytes it accepted; see [clients.wrote].

@@ -58,7 +58,7 @@ type conn struct {
 //
 //   - Read may return no bytes, overwrite its entire buffer, or return bytes along with an error.
 //   - Errors other than deadline errors may be of any type.
-//   - Close may return an error.
+//   - Close may return an error, or block for up to 5 s as a TLS connection's does. It unblocks Read and Write first.
 //   - Dial may return a connection even though ctx is done.
 func (e *Env) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	e.Yield()
@@ -289,6 +289,9 @@ func (c *conn) Close() error {
 		return c.opError("close", net.ErrClosed)
 	}
 	c.close()
+	if pause := hostMaybeInject(fault.SlowClose.String(), uint64(c.id)); pause > 0 {
+		c.env.pause(time.Duration(pause))
+	}
 	c.env.Yield()
 	c.env.forget(c)
 	if c.MaybeInject(fault.CloseError) {
@@ -342,7 +345,7 @@ func (c *conn) opError(op string, err error) error {
 
 // MaybeInject reports whether to inject f on the connection now. It is exported so the "full" guest can inject TLS
 // faults.
-func (c *conn) MaybeInject(f fault.Fault) bool { return hostMaybeInject(f.String(), uint64(c.id)) }
+func (c *conn) MaybeInject(f fault.Fault) bool { return hostMaybeInject(f.String(), uint64(c.id)) >= 0 }
 
 // oddErrors lists errors that other transports return when a connection fails. They mimic a pipe, TLS, a proxy, a
 // tunnel with its own context, and a TCP keep-alive timeout. The last error is permanent even though its Timeout method

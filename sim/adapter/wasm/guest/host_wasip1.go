@@ -24,8 +24,8 @@ func hostPause() int64
 //go:wasmimport ticketing choose
 func hostChoose(name string, n int32) int32
 
-//go:wasmimport ticketing strikes
-func hostMaybeInject(fault string, conn uint64) bool
+//go:wasmimport ticketing inject
+func hostMaybeInject(fault string, conn uint64) (pause int64)
 
 //go:wasmimport ticketing timer_set
 func hostTimerSet() bool

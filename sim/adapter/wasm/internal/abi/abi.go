@@ -12,7 +12,7 @@ import (
 
 // Version must be incremented on any incompatible change to this package or to a guest's imported and exported
 // functions.
-const Version = 5
+const Version = 6
 
 // A Kind is the type of a message from the guest.
 type Kind uint32
