@@ -115,6 +115,8 @@ type Setup struct {
 	OpShift int
 	// Scope indicates that the model checker is driving the run, so a [SelfChecker] must check itself on every step.
 	Scope bool
+	// NoCancel indicates that the run has no Cancel inputs, so a call's context need not be cancellable.
+	NoCancel bool
 	// Source supplies the client's scheduling decisions, so that they are recorded and shrunk with the run.
 	Source choice.Source
 	// Reserve lets a client find out immediately how much of a write the network accepts, like the result of send(2).
@@ -224,7 +226,16 @@ const (
 	Close                        // Conn, Reason: close a connection or abandon a dial, at most once and before Ended
 	Return                       // Op, Outcome, Token, and the optional details: a call returns
 	Read                         // Conn: one thread reads data while another is preempted; see Setup.Reserve
+
+	// A retry helper, such as client.Retry, makes several attempts for one Acquire input. The trace shows each attempt as
+	// a call of its own. If the helper gives up between attempts, its Return must be Busy or NotSent.
+
+	AttemptEnded // Op, Outcome, Cause: an attempt returns Busy or NotSent to the helper
+	AttemptBegan // Op, Wait: the helper calls again, with the same key, lease and deadline
 )
+
+// AttemptsMax is the maximum number of attempts for one Acquire input.
+const AttemptsMax = 16
 
 // An Effect is an action taken by a client.
 type Effect struct {
@@ -238,6 +249,7 @@ type Effect struct {
 	Addr    string // dialing an address that is not in Setup.Addrs fails
 	Token   uint64 // fencing token, if Granted
 	Data    []byte // must stay unchanged until Wrote or Ended
+	Wait    uint32 // milliseconds
 
 	// Optional details for a Close or Return. If set, all except Reason are checked for accuracy.
 	Reason   trace.Reason

@@ -53,6 +53,7 @@ func (c *client) setupMessage(s *adapter.Setup) (message []byte, err error) {
 		Secret:    []byte(s.Secret),
 		Seed:      s.Seed,
 		OwnerBase: s.OwnerBase,
+		NoCancel:  s.NoCancel,
 	}
 	if c.tuned {
 		if setup.Tuning, err = json.Marshal(core.Options(s)); err != nil {

@@ -3,10 +3,8 @@ package wasm
 import (
 	"reflect"
 
-	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
 // Full names the guest that runs this module's whole client. Unlike other guests, it takes its timeouts and table sizes
@@ -26,7 +24,6 @@ var (
 // withCoreLimits combines the traits [Full] declares for its I/O loop with its core's traits.
 func withCoreLimits(t trace.Traits, tuning any) trace.Traits {
 	limits := core.Traits(tuning)
-	_, retryPause := abi.FullRetries(tuning.(*demux.Options))
-	limits.Slack = t.Slack + retryPause
+	limits.Slack = t.Slack
 	return limits
 }

@@ -126,6 +126,7 @@ func (cs *clients) start(c int) {
 		Tuning:      cs.p.Tuning,
 		OpShift:     cs.p.OpShift,
 		Scope:       cs.p.IsScope(),
+		NoCancel:    !cs.mayCancel(),
 		Source:      cs.env,
 		Reserve:     setup.Reserve,
 		Preempter:   setup.Preempter,
@@ -254,6 +255,10 @@ func (cs *clients) perform(c int, e *adapter.Effect) {
 		if e.Op == trace.CloseOp {
 			cs.all[c].closed = true
 		}
+	case adapter.AttemptEnded:
+		cs.workload.attemptEnded(c, e)
+	case adapter.AttemptBegan:
+		cs.workload.attemptBegan(c, e)
 	case adapter.Read:
 		// One of the client's threads read from the socket while another thread was preempted during a send. The
 		// simulator has already delivered the bytes, so it only needs to record the read in the trace.

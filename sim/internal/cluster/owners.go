@@ -4,6 +4,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 	"ticketing/sim/engine/clock"
 )
 
@@ -43,13 +44,16 @@ func (t ownerTable) describeAcquire(e *trace.Event, owner uint64) {
 // ownerBase returns the value from which client c numbers its owner IDs; see adapter.Setup.OwnerBase. Each process gets
 // its own range, large enough for every acquire in the run. The size of the range is a power of ten, to make traces
 // easy to read. For example, in a short run, client 0 uses 1, 2, 3 and client 1 uses 101, 102, 103.
-func (e *env) ownerBase(c int) uint64 {
-	maxAcquires := uint64(e.p.Ops + e.p.Callers*(e.p.Rounds+1) + e.p.recoveryAcquires())
+func (cs *clients) ownerBase(c int) uint64 {
+	maxAcquires := uint64(cs.p.Ops + cs.p.Callers*(cs.p.Rounds+1) + cs.p.recoveryAcquires())
+	if cs.adapter.Guest {
+		maxAcquires *= adapter.AttemptsMax
+	}
 	stride := uint64(100)
 	for stride <= maxAcquires {
 		stride *= 10
 	}
-	return e.p.OwnerBase + stride*uint64(c+e.p.Clients*int(e.incarnations[c]))
+	return cs.p.OwnerBase + stride*uint64(c+cs.p.Clients*int(cs.incarnations[c]))
 }
 
 // recordOwner records the owner of client c's outgoing acquire m and the call it belongs to.

@@ -68,7 +68,7 @@ func (b *byzantine) issuedOwner() uint64 {
 	if !cl.hasOwners {
 		// The client has not sent any owner IDs yet. It may have an acquire waiting for the handshake to finish, so
 		// guess the first ID it will use. If the guess is wrong, the client just sees an unknown owner.
-		return b.ownerBase(c) + 1
+		return b.clients.ownerBase(c) + 1
 	}
 
 	switch b.choose("byzantine.owner", 8) {

@@ -75,6 +75,8 @@ type caller struct {
 	// promised is true if the caller promised to release the grant of its latest acquire.
 	promised bool `state:"unused: no scope makes promises"`
 
+	attempts attempts `state:"unused: only guests retry"` // of the latest acquire
+
 	// cancelledBy is the fault that scheduled the pending acquire's cancellation. The zero value means fault.Cancel.
 	cancelledBy fault.Fault `state:"unused: preemption"`
 
@@ -175,6 +177,7 @@ func (w *workload) act(v *caller) {
 		w.maybeCancelLate(v)
 		w.startRound(v)
 	case acquiring:
+		v.attempts.cancelled = true
 		w.cancel(v, trace.PartAcquire, cmp.Or(v.cancelledBy, fault.Cancel))
 	case holding:
 		w.maybeCancelLate(v)
@@ -247,6 +250,7 @@ func (w *workload) acquire(v *caller) {
 		injected = fault.Deadline
 		e.Deadline = p.Deadline
 		in.Deadline = w.deadlineIn(v, p.Deadline)
+		v.attempts.deadline = in.Deadline
 	}
 	if w.draws(fault.BadArgument) {
 		injected = fault.BadArgument
@@ -303,6 +307,7 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *a
 	v.state = acquiring
 	v.open |= 1 << trace.PartAcquire
 	v.returned, v.written, v.promised, v.cancelledBy = 0, false, false, fault.None
+	v.attempts = attempts{}
 
 	in := w.clients.newInput(adapter.Acquire)
 	in.Op = trace.OpOf(v.index, trace.PartAcquire)
@@ -346,6 +351,12 @@ func (w *workload) cancel(v *caller, part int, f fault.Fault) {
 
 	w.clients.newInput(adapter.Cancel).Op = op
 	w.clients.step(v.client)
+}
+
+// mayCancel reports whether any fault that cancels a call is enabled in this run.
+func (e *env) mayCancel() bool {
+	return slices.ContainsFunc([]fault.Fault{fault.Cancel, fault.CancelAtGrant, fault.CancelRelease, fault.LateCancel},
+		e.enabled)
 }
 
 // maybeCancelLate may cancel a call that has already returned, as happens in practice whenever a context or abort
@@ -469,19 +480,11 @@ func (w *workload) completed(c int, result *adapter.Effect) {
 	}
 
 	v, part := w.findOpenCall(c, result.Op)
-	e := w.clients.begin(trace.OutcomeReached, c)
-	e.Outcome = result.Outcome
-	e.Op = result.Op
-	e.Cause = result.Cause
-	e.Token = result.Token
-	e.Lease = result.Lease
-	e.Deadline = result.Valid // the grant's remaining validity, according to the client
-	e.Attempts = result.Attempts
-	if v != nil && result.Outcome == trace.Granted && result.Lease == 0 {
-		// Reporting the lease is optional. Default to the requested lease, which is what the server grants.
-		e.Lease = v.lease
+	// If a retry helper gives up between attempts, the trace already has the outcome of its last call.
+	givesUp := v != nil && part == trace.PartAcquire && v.attempts.between && isRetryable(result.Outcome)
+	if !givesUp {
+		w.emitOutcome(c, v, result)
 	}
-	w.emit()
 	if v == nil {
 		return
 	}
@@ -496,6 +499,23 @@ func (w *workload) completed(c int, result *adapter.Effect) {
 	} else {
 		w.releaseReturned(v, result.Outcome)
 	}
+}
+
+// emitOutcome emits OutcomeReached for a result from client c. v is the caller, or nil if the result matches no call.
+func (w *workload) emitOutcome(c int, v *caller, result *adapter.Effect) {
+	e := w.clients.begin(trace.OutcomeReached, c)
+	e.Outcome = result.Outcome
+	e.Op = result.Op
+	e.Cause = result.Cause
+	e.Token = result.Token
+	e.Lease = result.Lease
+	e.Deadline = result.Valid // the grant's remaining validity, according to the client
+	e.Attempts = result.Attempts
+	if v != nil && result.Outcome == trace.Granted && result.Lease == 0 {
+		// Reporting the lease is optional. Default to the requested lease, which is what the server grants.
+		e.Lease = v.lease
+	}
+	w.emit()
 }
 
 // findOpenCall looks up op among client c's pending acquires and releases. It returns the caller that made the call and

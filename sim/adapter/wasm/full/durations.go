@@ -21,8 +21,11 @@ var shortfalls = [...]time.Duration{
 
 // drawDurations returns options that round up to wait and lease, which are whole seconds.
 func (p *process) drawDurations(wait, lease time.Duration) client.AcquireOptions {
-	wait -= shortfalls[p.env.Choose("wait-shortfall", len(shortfalls))]
-	lease -= shortfalls[p.env.Choose("lease-shortfall", len(shortfalls))]
+	if wait == time.Second && p.oneIn("zero-wait", 4) { // A wait of 0 also queues for one second.
+		wait = 0
+	}
+	wait -= oneOf(p, "wait-shortfall", shortfalls[:]...)
+	lease -= oneOf(p, "lease-shortfall", shortfalls[:]...)
 	return client.AcquireOptions{Wait: max(wait, 0), Lease: max(lease, time.Millisecond)}
 }
 
@@ -37,34 +40,18 @@ type tag struct {
 	lease time.Duration
 }
 
-// A budget tracks the wait time shared by all attempts of one call. We do not know exactly when the client starts its
-// timer, so we record the earliest and latest possible times (called and first).
-type budget struct {
-	client.AcquireOptions // as requested by the caller
-
-	called time.Time
-	first  time.Time // when the first attempt reached the core; zero until then
-	latest time.Time // when the latest attempt reached the core
-}
-
-// shortestPause is the minimum backoff that client.Retry documents.
-const shortestPause = 10 * time.Millisecond
-
-// checkDurations compares an acquire that reaches the core with the calls in progress.
-func (m *monitor) checkDurations(in *demux.Input) {
-	if m.closing {
-		return // Close interrupts a Retry's pause, and the core refuses the attempt.
-	}
+// callOf returns the call in progress that an acquire input belongs to, or nil. It reports an input whose lease matches
+// none of the calls for its key.
+func (m *monitor) callOf(in *demux.Input) *acquire {
 	lease := time.Duration(in.Lease) * time.Millisecond
-	if b := m.budgets[tag{in.Key, wholeSeconds(lease)}]; b != nil {
-		m.checkWait(in, b)
-		return
+	if a := m.calls[tag{in.Key, wholeSeconds(lease)}]; a != nil {
+		return a
 	}
 
 	var asked []time.Duration
-	for t, b := range m.budgets {
+	for t, a := range m.calls {
 		if t.key == in.Key {
-			asked = append(asked, b.Lease)
+			asked = append(asked, a.options.Lease)
 		}
 	}
 	if len(asked) > 0 { // The simulator reports a wrong key (rule terms).
@@ -73,28 +60,26 @@ func (m *monitor) checkDurations(in *demux.Input) {
 			fmt.Sprintf("the calls in progress for %q asked for leases of %v", in.Key, asked),
 			fmt.Sprintf("the core received %v, which lasts %v", lease, wholeSeconds(lease)))
 	}
+	return nil
 }
 
 // checkWait verifies that each attempt requests the caller's remaining wait time. The simulator cannot check this
 // precisely, because it must also accept clients that round a wait down instead of up.
-func (m *monitor) checkWait(in *demux.Input, b *budget) {
-	// We do not know exactly when the client computed the remaining wait, because preemption or a late timer may have
-	// delayed the attempt. Accept any value that it could have computed.
-	now := time.Now()
-	least, most := b.Wait-now.Sub(b.called), b.Wait
+func (a *acquire) checkWait(in *demux.Input) {
+	// We do not know exactly when the client computed the remaining wait, because preemption may have delayed the
+	// attempt. Accept any value that it could have computed.
+	elapsed := time.Since(a.called)
+	least, most := a.options.Wait-elapsed, a.options.Wait
 	attempt := "an acquire"
-	if b.first.IsZero() {
-		b.first = now
-	} else {
+	if t := &a.attempts; !t.waitAt.IsZero() {
 		attempt = "a retry"
-		most -= b.latest.Sub(b.first) + min(now.Sub(b.latest), shortestPause)
+		most -= t.waitAt.Sub(t.first)
 	}
-	b.latest = now
 
 	got := time.Duration(in.Wait) * time.Millisecond
 	report := func(problem, bound string, limit time.Duration) {
-		fail(m.env, adapter.PropertyReports, attempt+problem,
-			fmt.Sprintf("the caller asked to wait %v for %q, %v ago", b.Wait, in.Key, now.Sub(b.called)),
+		a.fail(attempt+problem,
+			fmt.Sprintf("the caller asked to wait %v for %q, %v ago", a.options.Wait, in.Key, elapsed),
 			fmt.Sprintf("the core received %v, which queues for %v; expected %s %v",
 				got, wholeSeconds(got), bound, wholeSeconds(limit)))
 	}

@@ -2,40 +2,50 @@
 //
 //	ticketsim sweep --client full
 //
-// Each workload call goes through Acquire or Do, either directly or via a Retry. The client logs to stderr at Debug
-// level.
+// Each workload call goes through Acquire or Do, either directly or via a Retry. The guest also draws the number of
+// tries, the cause of a context, how a Do callback ends, when the Trace hook panics, and when Stats is called. Most
+// processes log to stderr at Debug level.
 //
-// The simulator checks the client's external behavior as it does for any other client. This guest also checks
-// properties that are visible only from inside the process:
+// The simulator checks the client's external behavior as it does for any other client, and sees each attempt of a Retry
+// as a call of its own. This guest checks what the API's doc comments promise beyond that:
 //
-//   - Every public option reaches the core, and the client calls its Logger and Trace hooks.
-//   - The I/O loop honors the demux.Core contract.
-//   - Callers receive the core's results, and concurrent releases of a grant return the same result.
-//   - Every error matches exactly one outcome, regardless of the context's cancellation cause.
-//   - Do propagates its callback's error or panic. It releases the lock first, unless the callback already did.
-//   - Each attempt requests its caller's lease and remaining wait, both rounded up to whole seconds.
-//   - Retry exhausts its attempts or its wait before giving up, and exceeds neither.
-//   - Close waits for running Do callbacks and returns an error if they take too long.
-//   - A release proceeds even if its context is already done.
-//   - With TLS, the client accepts a node's certificate if and only if it is valid for that node.
-//   - No resources accumulate during a run or outlive Close.
-//   - Close returns an error if and only if it abandoned a release; see releaseTracker.
-//   - No log record or error contains the secret.
+//	options.go    every public option reaches the core
+//	monitor.go    the I/O loop honors the demux.Core contract
+//	acquire.go    callers receive the core's results, and invalid arguments are refused
+//	durations.go  each attempt requests its caller's lease and remaining wait, rounded up to whole seconds
+//	retry.go      Retry keeps to its tries, pauses and budget, and uses them up before it gives up
+//	grant.go      Do releases its lock and ends as its callback did; all releases of a grant agree
+//	errors.go     an error matches one outcome, its reason, and the error and cause of its context
+//	trace.go      the Trace hook sees each request begin and end
+//	stats.go      Stats returns a consistent snapshot
+//	close.go      Close waits for Do, reports abandoned releases (see releases.go) and leaves nothing behind
+//	tls.go        the client accepts a node's certificate if and only if it is valid for that node
+//
+// In addition, no resources may accumulate during a run, and no log record, error or printed Options may contain the
+// secret.
+//
+// # What is left out
+//
+// The tests of package client cover the following instead:
+//
+//   - New's rejection of invalid options, and the wording of messages. Neither depends on what happens in a run.
+//   - The default dialer and its name lookups, because a guest has no real network.
+//   - A Trace hook that panics during an acquire. The caller then gets no Grant, so the workload could not make its
+//     further releases of the lock.
+//   - The distribution of a Retry's jitter. Only its bounds are checked here.
+//   - Calls to the client from within a Do callback, other than Release. Concurrent callers have the same effect.
 package main
 
 import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"ticketing/client"
@@ -44,10 +54,9 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/wasm/guest"
-	"ticketing/sim/adapter/wasm/internal/abi"
 )
 
-// traits describes the I/O loop only. Package wasm adds the core's limits and Retry's pause.
+// traits describes the I/O loop only. Package wasm adds the core's limits.
 var traits = trace.Traits{
 	Slack:    250 * time.Millisecond, // after a failed write, the loop keeps reading for 250 ms
 	Shutdown: true,
@@ -73,13 +82,18 @@ type process struct {
 	env     *guest.Env
 	client  *client.Client
 	monitor *monitor
-	open    context.Context // cancelled once the client is closed
-	closed  context.CancelFunc
+
+	accepting context.Context // cancelled by refusing, once any call to Close has returned
+	refusing  context.CancelFunc
+	open      context.Context // cancelled by closed, once the shutdown is complete
+	closed    context.CancelFunc
+
+	traced       bool      // the client has a Trace hook
+	logged       bool      // the client has a Logger
+	yieldedUntil time.Time // when a goroutine last woke up from a sleep in yield
 
 	secretUnique bool // the secret cannot appear by chance, or as part of a key or an address
-	releases     int  // number of releases the client started
 	records      int  // number of records the client logged
-	maxAttempts  int  // maximum attempts per Retry
 
 	// bodies lists the grants whose Do callback is running and has not yet been told to return.
 	bodies []*grant
@@ -99,10 +113,13 @@ func start(env *guest.Env) (*guest.Client, error) {
 	p := &process{env: env, monitor: m}
 	p.open, p.closed = context.WithCancel(context.Background())
 	p.secretUnique = len(env.Secret) > 4 && !strings.Contains(strings.Join(env.Addrs, " "), env.Secret)
-	p.maxAttempts, _ = abi.FullRetries(&tuning)
+	p.accepting, p.refusing = context.WithCancel(context.Background())
 	t := &transport{env: env, monitor: m, kernel: !p.oneIn("wrong-counts", 2)}
 	o := publicOptions(&tuning)
-	o.Addrs, o.Secret, o.Dial, o.Trace = env.Addrs, env.Secret, t.dial, p.traceRequest
+	o.Addrs, o.Secret, o.Dial = env.Addrs, env.Secret, t.dial
+	if p.traced = !p.oneIn("no-trace", 8); p.traced {
+		o.Trace = p.traceRequest
+	}
 	if env.Choose("tls", tlsOutOf) >= tlsOutOf-tlsShare {
 		t.tls, o.TLS = newTLSNodes(env)
 		m.pieceMax = tlsRecordMax
@@ -110,14 +127,17 @@ func start(env *guest.Env) (*guest.Client, error) {
 	var log io.Writer = os.Stderr
 	if p.oneIn("log", logOneIn) {
 		log = io.MultiWriter(p, log)
+		fmt.Fprintf(p, "%v %#v %v", o, &o, o.String())
 	}
-	o.Logger = slog.New(&logHandler{out: log, records: &p.records})
+	if p.logged = !p.oneIn("no-logger", 16); p.logged {
+		o.Logger = slog.New(&logHandler{out: log, records: &p.records})
+	}
 	tune := func(core *demux.Options) {
 		setPrivateOptions(core, &tuning)
 		checkOptions(env, core, tuning)
 		p.closeGrace = core.CloseGrace
 	}
-	clienttest.Hooks{Tune: tune, Step: m.step, Pause: env.Yield}.Set(&o)
+	clienttest.Hooks{Tune: tune, Step: m.step, Pause: p.yield}.Set(&o)
 
 	var err error
 	p.client, err = client.New(o)
@@ -126,94 +146,9 @@ func start(env *guest.Env) (*guest.Client, error) {
 
 func (p *process) oneIn(name string, n int) bool { return p.env.Choose(name, n) == n-1 }
 
-// A closeCall is the 1-based sequence number of a call to Close.
-type closeCall int
-
-// String formats n as a note for a failure report.
-func (n closeCall) String() string { return fmt.Sprintf("in Close call %d", int(n)) }
-
-// close closes the client, sometimes while another goroutine is using it, and checks that nothing is left afterward.
-func (p *process) close() {
-	defer p.closed()
-	if p.closeCalled.IsZero() {
-		p.closeCalled = time.Now()
-	}
-	ctx := context.Background()
-	var others sync.WaitGroup
-	defer others.Wait()
-	if p.oneIn("busy-close", 2) {
-		others.Go(func() {
-			for range 8 {
-				p.client.Stats()
-			}
-		})
-		impatient, cancel := context.WithTimeout(ctx, time.Millisecond)
-		p.closes++
-		p.client.Close(impatient) // may time out
-		cancel()
-	}
-
-	// Several calls to Close can overlap, so number them to identify each one in failure reports.
-	p.closes++
-	which := p.closes
-	switch err := p.client.Close(ctx); {
-	case err != nil && !errors.Is(err, client.ErrUnreleased):
-		fail(p.env, adapter.PropertyCloseLeak, "Close fails", which, err)
-	case err == nil && p.monitor.tracker.abandoned():
-		fail(p.env, adapter.PropertyReports, "Close does not say that a release was left undone", which)
-	case err != nil && !p.monitor.tracker.abandoned():
-		fail(p.env, adapter.PropertyReports, "Close reports a release as undone, although none is", which, err)
-	case p.isBodyRunning() && (err == nil || time.Since(p.closeCalled) < p.closeGrace):
-		fail(p.env, adapter.PropertyReports, "Close neither waits for the function of a Do nor reports it", which, err)
-	}
-	p.monitor.closed(which)
-	if p.monitor.opened && p.records == 0 {
-		fail(p.env, adapter.PropertyReports, "Options.Logger gets no record of a connection")
-	}
-	if s := p.client.Stats(); s.Acquires+s.Releases+s.Orphans+s.Connections > 0 {
-		fail(p.env, adapter.PropertyCloseLeak, "the client is not empty after Close", which, s)
-	}
-	_, _, err := p.client.Acquire(ctx, "key", client.AcquireOptions{Lease: time.Second})
-	if !errors.Is(err, client.ErrClosed) {
-		fail(p.env, adapter.PropertyCloseLeak, "an acquire after Close does not return ErrClosed", which, err)
-	}
-}
-
-// isBodyRunning reports whether any Do callback is still running and holding its lock. A running callback does not
-// always hold its lock: a faulty node may have given the same grant to another caller, who then released it.
-func (p *process) isBodyRunning() bool {
-	return slices.ContainsFunc(p.bodies, func(g *grant) bool { return p.monitor.granted[g.id()] })
-}
-
-// outcomeOf returns the outcome of an unsuccessful call. A nil error means the wait timed out.
-func (p *process) outcomeOf(err error) trace.Outcome {
-	if err == nil {
-		return trace.TimedOut
-	}
-	p.Write([]byte(err.Error()))
-
-	outcome, matches := trace.Indeterminate, 0
-	for _, o := range errorOutcomes {
-		if errors.Is(err, o.err) {
-			outcome = o.outcome
-			matches++
-		}
-	}
-	if matches != 1 {
-		fail(p.env, adapter.PropertyReports, "an error does not match exactly one outcome", err)
-	}
-	return outcome
-}
-
-// errorOutcomes maps the client's sentinel errors to outcomes.
-var errorOutcomes = [...]struct {
-	err     error
-	outcome trace.Outcome
-}{
-	{client.ErrHeld, trace.TimedOut},
-	{client.ErrBusy, trace.Busy},
-	{client.ErrNotSent, trace.NotSent},
-	{client.ErrIndeterminate, trace.Indeterminate},
+// oneOf draws one of the options; repeating an option gives it more weight. Shrinking prefers the first.
+func oneOf[T any](p *process, name string, options ...T) T {
+	return options[p.env.Choose(name, len(options))]
 }
 
 // Write checks a log record or an error message for the secret.
@@ -232,4 +167,9 @@ func fail(env *guest.Env, property, problem string, details ...any) {
 		notes = append(notes, fmt.Sprintf("%+v", d))
 	}
 	env.Fail(&trace.Failure{Property: property, Site: strconv.Quote(problem), Notes: notes})
+}
+
+// fail reports that the client's API broke a promise of its documentation; see the function of the same name.
+func (p *process) fail(problem string, details ...any) {
+	fail(p.env, adapter.PropertyReports, problem, details...)
 }

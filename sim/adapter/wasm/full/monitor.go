@@ -1,16 +1,13 @@
 package main
 
 import (
-	"fmt"
 	"hash/fnv"
 	"math"
 	"slices"
 	"time"
 
 	"ticketing/client/demux"
-	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/wasm/guest"
 )
 
@@ -30,17 +27,16 @@ type monitor struct {
 	// pieceMax is the largest single write the transport receives. Longer writes from the core arrive in pieces.
 	pieceMax int
 
-	callers   int                    // calls to Acquire in progress
-	budgets   map[tag]*budget        // one for each call in progress
-	acquires  map[demux.OpID]string  // keys of the acquires pending in the core
-	decisions []decision             // results produced by the core but not yet returned to a caller
-	watched   []*watch               // one for each workload release in progress
-	releases  map[demux.OpID]grantID // grants whose releases are pending in the core
-	granted   map[grantID]bool       // grants given to callers that have not yet received a release reply
+	calls    map[tag]*acquire        // the workload's acquires in progress
+	acquires map[demux.OpID]*acquire // the calls whose attempts are pending in the core
+	watched  []*watch                // one for each workload release in progress
+	releases map[demux.OpID]grantID  // grants whose releases are pending in the core
+	granted  map[grantID]bool        // grants given to callers that have not yet received a release reply
 
 	opened  bool // a connection has opened
 	closing bool // the core received InputClose
 	tracker releaseTracker
+	stats   statsLog
 }
 
 type connState struct{ opened, writing bool }
@@ -52,26 +48,22 @@ type grantID struct {
 	token uint64
 }
 
-// A watch records the core's most recent result for a release of the given grant.
+// A watch records what the core does with the releases of the given grant.
 type watch struct {
-	grant  grantID
-	result demux.Effect // zero if no release has completed
+	grant     grantID
+	requested bool         // a release has reached the core
+	result    demux.Effect // the most recent result; zero if no release has completed
 }
 
 // writesMax limits the length of monitor.writes. An entry leaks if its connection ends before the write reaches the
 // transport. All other entries are short-lived, so we can safely drop the oldest entry at the limit.
 const writesMax = 256
 
-// A decision is the result of an acquire.
-type decision struct {
-	key     string
-	outcome trace.Outcome
-	token   uint64
-	lease   time.Duration
-}
-
-func (d decision) String() string {
-	return fmt.Sprintf("acquire of %q: %v, token %d, lease %v", d.key, d.outcome, d.token, d.lease)
+// A result is the core's result for an acquire, along with the circumstances that its error must mention.
+type result struct {
+	demux.Effect
+	contextDone bool // the call's context was done by then
+	closing     bool // the core had received InputClose
 }
 
 func newMonitor(env *guest.Env) *monitor {
@@ -80,8 +72,8 @@ func newMonitor(env *guest.Env) *monitor {
 		conns:    map[demux.Generation]*connState{},
 		writes:   make([]uint32, 0, writesMax),
 		pieceMax: math.MaxInt,
-		budgets:  map[tag]*budget{},
-		acquires: map[demux.OpID]string{},
+		calls:    map[tag]*acquire{},
+		acquires: map[demux.OpID]*acquire{},
 		releases: map[demux.OpID]grantID{},
 		granted:  map[grantID]bool{},
 		tracker:  newReleaseTracker(),
@@ -104,6 +96,7 @@ func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, eff
 	for i := range effects {
 		m.noteEffect(&effects[i])
 	}
+	m.stats.step(core, effects, len(m.conns))
 }
 
 // checkTime checks that the I/O loop did not sleep through the core's deadline, then sets the alarm for the next
@@ -129,12 +122,19 @@ func (m *monitor) checkTime(now, next demux.Time) {
 func (m *monitor) checkInput(in *demux.Input) string {
 	switch c := m.conns[in.Gen]; {
 	case in.Kind == demux.InputAcquire:
-		m.acquires[in.Op] = in.Key
-		m.checkDurations(in)
+		if a := m.callOf(in); a != nil {
+			m.acquires[in.Op] = a
+			a.reachedCore(in)
+		}
 	case in.Kind == demux.InputClose:
 		m.closing = true
 	case in.Kind == demux.InputRelease:
 		m.releases[in.Op] = grantID{in.Key, in.Token}
+		for _, w := range m.watched {
+			w.requested = w.requested || w.grant == m.releases[in.Op]
+		}
+	case in.Kind == demux.InputCancel && m.releases[in.Op] != grantID{}:
+		return "a release is aborted instead of continuing in the background"
 	case in.Gen == 0:
 	case c == nil:
 		return "the core gets an input for a connection that has ended"
@@ -169,12 +169,11 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 			m.writes = append(m.writes, checksum(piece))
 		}
 	case demux.EffectComplete:
-		if key, ok := m.acquires[e.Op]; ok && e.Outcome != demux.NotSent {
-			lease := time.Duration(e.Lease) * time.Millisecond
-			m.decisions = append(m.decisions, decision{key, core.OutcomeOf(e.Outcome), e.Token, lease})
-		}
-		if e.Outcome == demux.Granted {
-			m.granted[grantID{m.acquires[e.Op], e.Token}] = true
+		if a := m.acquires[e.Op]; a != nil {
+			a.result = result{Effect: *e, contextDone: a.ctx.Err() != nil, closing: m.closing}
+			if e.Outcome == demux.Granted {
+				m.granted[grantID{a.key, e.Token}] = true
+			}
 		}
 		if grant, ok := m.releases[e.Op]; ok {
 			if e.Outcome == demux.Released || e.Outcome == demux.NotFound {
@@ -212,23 +211,6 @@ func (m *monitor) watch(grant grantID) (w *watch, stop func()) {
 	w = &watch{grant: grant}
 	m.watched = append(m.watched, w)
 	return w, func() { m.watched = slices.DeleteFunc(m.watched, func(other *watch) bool { return other == w }) }
-}
-
-func (m *monitor) acquireCalled() { m.callers++ }
-
-// acquireReturned checks that callers receive exactly the results the core produced. NotSent is exempt, because the
-// client can reject a call before it reaches the core.
-func (m *monitor) acquireReturned(d decision) {
-	if i := slices.Index(m.decisions, d); i >= 0 {
-		m.decisions = slices.Delete(m.decisions, i, i+1)
-	} else if d.outcome != trace.NotSent {
-		fail(m.env, adapter.PropertyReports, "a caller gets a result that the core did not produce", d)
-	}
-
-	m.callers--
-	if len(m.decisions) > m.callers {
-		fail(m.env, adapter.PropertyReports, "a result of the core reaches no caller", m.decisions)
-	}
 }
 
 // closed checks that no connections remain after Close returns. The argument identifies the call in failure reports.

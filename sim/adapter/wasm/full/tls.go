@@ -7,8 +7,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -83,12 +85,21 @@ func (n *tlsNodes) nameOf(addr string) string {
 	return addr
 }
 
+// templateFor returns a certificate template for a host name or an IP address. A certificate cannot name an address's
+// zone, which has a meaning only on the client's machine.
+func templateFor(name string) *x509.Certificate {
+	if ip, err := netip.ParseAddr(name); err == nil {
+		return &x509.Certificate{IPAddresses: []net.IP{ip.AsSlice()}, NotAfter: validUntil()}
+	}
+	return &x509.Certificate{DNSNames: []string{name}, NotAfter: validUntil()}
+}
+
 // config returns a server configuration with a valid certificate for the given name. Only a process's first handshake
 // may use TLS 1.3. The rest use TLS 1.2, which is faster because it can resume a session without public-key operations.
 func (n *tlsNodes) config(name string) *tls.Config {
 	config := n.configs[name]
 	if config == nil {
-		certificate := issue(&x509.Certificate{DNSNames: []string{name}, NotAfter: validUntil()}, authority())
+		certificate := issue(templateFor(name), authority())
 		config = &tls.Config{Certificates: []tls.Certificate{certificate}, MaxVersion: tls.VersionTLS12}
 		n.configs[name] = config
 	}
@@ -142,18 +153,14 @@ func (n *tlsNodes) accept(conn net.Conn, name string, fails bool) (*tls.Conn, er
 	if fails {
 		return nil, n.failHandshake(conn, name)
 	}
-	config := n.config(name)
-	server := tls.Server(conn, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if hello.ServerName != name {
-			fail(n.env, adapter.PropertyReports, "the client expects the certificate of another name than the node's",
-				"it expects "+hello.ServerName, "the node is "+name)
-			// The client is about to reject the certificate and disconnect. Sleep until a later step so that the
-			// simulator does not mask the failure above with a vaguer one about a closed connection.
-			time.Sleep(time.Millisecond)
-		}
-		return config, nil
-	}})
-	return server, server.Handshake()
+	server := tls.Server(conn, n.config(name))
+	err := server.Handshake()
+	// Package tls wraps the peer's alerts in this way. A client that gives up for any other reason just hangs up.
+	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
+		fail(n.env, adapter.PropertyReports, "the client rejects a certificate that is valid for the node",
+			"the node is "+name, err)
+	}
+	return server, err
 }
 
 // failHandshake breaks a handshake in a randomly chosen way and returns the error to close the connection with.
@@ -168,10 +175,9 @@ func (n *tlsNodes) failHandshake(conn net.Conn, name string) error {
 		conn.Write([]byte("HTTP/1.0 400 Bad Request\r\n\r\n"))
 		return io.EOF
 	case 3: // the certificate is for the wrong name
-		template := &x509.Certificate{DNSNames: []string{"stranger"}, NotAfter: validUntil()}
-		config.Certificates = []tls.Certificate{issue(template, authority())}
+		config.Certificates = []tls.Certificate{issue(templateFor("stranger"), authority())}
 	case 4: // the certificate is self-signed
-		template := &x509.Certificate{DNSNames: []string{name}, NotAfter: validUntil()}
+		template := templateFor(name)
 		config.Certificates = []tls.Certificate{issue(template, template)}
 	}
 	if tls.Server(conn, config).Handshake() == nil {

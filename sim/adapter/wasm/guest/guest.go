@@ -31,7 +31,8 @@ import (
 // after it returns.
 type Client struct {
 	// Acquire requests a lock and returns Granted, TimedOut, Busy, NotSent or Indeterminate. The Grant is ignored
-	// unless the outcome is Granted. ctx is cancelled or given a deadline only if the client's traits allow it.
+	// unless the outcome is Granted. ctx is cancelled or given a deadline only if the client's traits allow it. If the
+	// wire cannot carry the key, wait or lease, Acquire must return NotSent or Failed.
 	Acquire func(ctx context.Context, key string, wait, lease time.Duration) (Grant, trace.Outcome)
 	// Close shuts down the client. It is required if [trace.Traits.Shutdown] is set and may be called more than once.
 	Close func()
@@ -65,13 +66,29 @@ type Grant struct {
 // must be called before [Client.Acquire] or [Grant.Release] returns. ctx must be that call's context or derived from
 // it.
 func Explain(ctx context.Context, cause trace.Cause) {
-	if reported, ok := ctx.Value(causeKey{}).(*trace.Cause); ok {
-		*reported = cause
+	if result, ok := ctx.Value(resultKey{}).(*adapter.Effect); ok {
+		result.Cause = cause
 	}
 }
 
-// causeKey is the context key for the *trace.Cause that Explain sets.
-type causeKey struct{}
+// EndAttempt tells the simulator that [Client.Acquire] runs a retry helper, and that the helper's latest attempt ended
+// with the given outcome, which must be Busy or NotSent. Each attempt is then checked as a call of its own. Afterward,
+// either call [BeginAttempt] or return Busy or NotSent. ctx must be the call's context or derived from it.
+func EndAttempt(ctx context.Context, outcome trace.Outcome) {
+	result := ctx.Value(resultKey{}).(*adapter.Effect)
+	emit(&adapter.Effect{Kind: adapter.AttemptEnded, Op: result.Op, Outcome: outcome, Cause: result.Cause})
+	result.Cause = trace.CauseNone
+}
+
+// BeginAttempt tells the simulator that a retry helper is trying again, with the given wait; see [EndAttempt]. One call
+// may make up to [adapter.AttemptsMax] attempts.
+func BeginAttempt(ctx context.Context, wait time.Duration) {
+	result := ctx.Value(resultKey{}).(*adapter.Effect)
+	emit(&adapter.Effect{Kind: adapter.AttemptBegan, Op: result.Op, Wait: uint32(wait.Milliseconds())})
+}
+
+// resultKey is the context key for the *adapter.Effect that will report a call's result.
+type resultKey struct{}
 
 // Env is the environment of one client process. Its methods may be called from any goroutine.
 type Env struct {

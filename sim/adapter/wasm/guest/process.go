@@ -20,6 +20,8 @@ type process struct {
 	started    chan struct{} // closed once client is set
 	goroutines int           // goroutine count before the client started
 
+	noCancel bool // see adapter.Setup.NoCancel
+
 	calls   int // calls in progress
 	cancels map[trace.OpID]context.CancelFunc
 	grants  map[trace.OpID]*heldGrant // the latest grant of each acquire
@@ -47,6 +49,7 @@ func newProcess(s *abi.Setup) *process {
 		},
 		started:    make(chan struct{}),
 		goroutines: runtime.NumGoroutine(),
+		noCancel:   s.NoCancel,
 		cancels:    map[trace.OpID]context.CancelFunc{},
 		grants:     map[trace.OpID]*heldGrant{},
 		leaks:      leakDetector{keys: map[string]bool{}},
@@ -102,10 +105,13 @@ func (p *process) call(f func()) {
 
 // context returns the context for a call and a cleanup function to run after the call returns.
 func (p *process) context(in *adapter.Input) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(context.Background())
-	p.cancels[in.Op] = cancel
+	// Clients may take another path for a context that can never be done, so use one wherever possible.
+	ctx := context.Background()
+	if !p.noCancel || in.Cancelled {
+		ctx, p.cancels[in.Op] = context.WithCancel(ctx)
+	}
 	if in.Cancelled && in.Deadline == 0 {
-		cancel()
+		p.cancels[in.Op]()
 	}
 	if in.Deadline == 0 {
 		return ctx, func() {} // the workload may still cancel it
@@ -121,7 +127,7 @@ func (p *process) acquire(in adapter.Input) {
 	p.call(func() {
 		defer done()
 		e := adapter.Effect{Kind: adapter.Return, Op: in.Op}
-		grant, outcome := p.client.Acquire(context.WithValue(ctx, causeKey{}, &e.Cause), in.Key, wait, lease)
+		grant, outcome := p.client.Acquire(context.WithValue(ctx, resultKey{}, &e), in.Key, wait, lease)
 		e.Outcome = outcome
 		if outcome == trace.Granted {
 			p.grants[in.Op] = &heldGrant{Grant: grant}
@@ -140,7 +146,7 @@ func (p *process) release(in adapter.Input) {
 	p.call(func() {
 		defer done()
 		e := adapter.Effect{Kind: adapter.Return, Op: in.Op}
-		e.Outcome = grant.Release(context.WithValue(ctx, causeKey{}, &e.Cause))
+		e.Outcome = grant.Release(context.WithValue(ctx, resultKey{}, &e))
 		if !grant.settled && (e.Outcome == trace.Released || e.Outcome == trace.NotFound) {
 			grant.settled = true
 			p.leaks.unsettled--

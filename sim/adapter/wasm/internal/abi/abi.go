@@ -40,6 +40,7 @@ type Setup struct {
 	Secret    []byte // not a string, because JSON would corrupt invalid UTF-8
 	Seed      uint64
 	OwnerBase uint64
+	NoCancel  bool
 	Tuning    json.RawMessage
 }
 
@@ -77,7 +78,7 @@ func ParseInput(data []byte) adapter.Input {
 // AppendEffect appends the encoding of e to dst. Of the optional fields, it encodes only Valid, Lease and Cause.
 func AppendEffect(dst []byte, e *adapter.Effect) []byte {
 	dst = appendNumbers(dst, uint64(e.Kind), uint64(e.Outcome), uint64(e.Op), uint64(e.Conn), e.Token, uint64(e.Valid),
-		uint64(e.Lease), uint64(e.Cause))
+		uint64(e.Lease), uint64(e.Cause), uint64(e.Wait))
 	return append(appendString(dst, e.Addr), e.Data...)
 }
 
@@ -93,6 +94,7 @@ func ParseEffect(data []byte) adapter.Effect {
 		Valid:   trace.Time(r.number()),
 		Lease:   uint32(r.number()),
 		Cause:   trace.Cause(r.number()),
+		Wait:    uint32(r.number()),
 		Addr:    r.string(),
 		Data:    r.rest(),
 	}

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"ticketing/client"
+	"ticketing/sim/adapter"
+)
+
+// A closeCall is the 1-based sequence number of a call to Close.
+type closeCall int
+
+// String formats n as a note for a failure report.
+func (n closeCall) String() string { return fmt.Sprintf("in Close call %d", int(n)) }
+
+// close closes the client, sometimes while another goroutine is using it, and checks that nothing is left afterward.
+func (p *process) close() {
+	defer p.closed()
+	if p.closeCalled.IsZero() {
+		p.closeCalled = time.Now()
+	}
+	var others sync.WaitGroup
+	defer others.Wait()
+	if p.oneIn("busy-close", 2) {
+		others.Go(func() {
+			for range 8 {
+				p.checkStats()
+			}
+		})
+		impatient, cancel := context.WithTimeout(context.Background(), oneOf(p, "close-for", time.Millisecond, 0))
+		p.closeWith(impatient)
+		cancel()
+	}
+
+	err := p.closeWith(context.Background())
+	if p.monitor.opened && p.logged && p.records == 0 {
+		p.fail("Options.Logger gets no record of a connection")
+	}
+	if s := p.checkStats(); s.Acquires+s.Releases+s.Orphans+s.Connections > 0 {
+		fail(p.env, adapter.PropertyCloseLeak, "the client is not empty after Close", s)
+	}
+
+	done, cancel := context.WithCancel(context.Background())
+	cancel()
+	if again := p.client.Close(done); again != err {
+		p.fail("Close returns another result after the shutdown is complete", err, again)
+	}
+}
+
+// closeWith calls Close and checks its result.
+func (p *process) closeWith(ctx context.Context) error {
+	// Several calls to Close can overlap, so number them to identify each one in failure reports.
+	p.closes++
+	which := p.closes
+	isLate := p.expectBy(ctx)
+	err := p.client.Close(ctx)
+	p.refusing()
+	if isLate() {
+		p.fail("Close keeps waiting after its context is done", which)
+	}
+	if ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
+		p.checkShutdown(which, err)
+	}
+
+	s := span{key: "key"}
+	_, _, refusal := p.client.Acquire(s.attach(context.Background(), "acquire"), s.key,
+		client.AcquireOptions{Lease: time.Second})
+	if !errors.Is(refusal, client.ErrClosed) || !errors.Is(refusal, client.ErrNotSent) {
+		fail(p.env, adapter.PropertyCloseLeak, "an acquire after Close does not return ErrClosed", which, refusal)
+	}
+	return err
+}
+
+// checkShutdown checks the result of a call to Close that claims that the shutdown is complete.
+func (p *process) checkShutdown(which closeCall, err error) {
+	switch {
+	case err != nil && !errors.Is(err, client.ErrUnreleased):
+		fail(p.env, adapter.PropertyCloseLeak, "Close fails", which, err)
+	case err == nil && p.monitor.tracker.abandoned():
+		p.fail("Close does not say that a release was left undone", which)
+	case err != nil && !p.monitor.tracker.abandoned():
+		p.fail("Close reports a release as undone, although none is", which, err)
+	case p.isBodyRunning() && (err == nil || time.Since(p.closeCalled) < p.closeGrace):
+		p.fail("Close neither waits for the function of a Do nor reports it", which, err)
+	}
+	p.monitor.closed(which)
+}
+
+// isBodyRunning reports whether any Do callback is still running and holding its lock. A running callback does not
+// always hold its lock: a faulty node may have given the same grant to another caller, who then released it.
+func (p *process) isBodyRunning() bool {
+	return slices.ContainsFunc(p.bodies, func(g *grant) bool { return p.monitor.granted[g.id()] })
+}

@@ -1,0 +1,230 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"time"
+
+	"ticketing/client"
+	"ticketing/client/demux"
+	"ticketing/model/trace"
+	"ticketing/sim/adapter/wasm/guest"
+)
+
+// A body is the callback that Do runs while holding the lock.
+type body = func(context.Context, *client.Grant) error
+
+// errBody is the error that a Do callback fails or panics with.
+var errBody = errors.New("the result of the body")
+
+// bodyEnds lists the ways in which a Do callback can end.
+var bodyEnds = [...]func() error{
+	func() error { return nil },
+	func() error { return nil },
+	func() error { return nil },
+	func() error { return errBody },
+	// The callback returns the error of a call of its own, which Retry.Do must not mistake for a failed attempt.
+	func() error { return &client.Error{Op: "acquire", Key: "other", Outcome: client.ErrBusy} },
+	func() error { return fmt.Errorf("%w: %w", errBody, context.Canceled) },
+	func() error { panic(errBody) },
+	func() error { runtime.Goexit(); return nil }, // as testing.T.FailNow does
+}
+
+// A grant is a lock that the workload may release several times.
+type grant struct {
+	*process
+	*client.Grant
+	releases int           // number of releases that the workload has called
+	ending   client.Ending // the result of earlier releases of this grant
+
+	// leave ends the Do callback and waits for Do. It is nil unless the callback is running. Its second result is false if
+	// Do ended in a panic or runtime.Goexit instead of returning.
+	leave  func() (client.Ending, bool)
+	doSpan span // the release that Do makes
+}
+
+func (g *grant) id() grantID { return grantID{g.Key(), g.Token()} }
+
+// enter starts a call to Do in the background and returns once the lock is held or the acquire fails. ctx is the call's
+// context. The callback ignores it, and blocks until the workload releases the lock or the client is closed.
+func (g *grant) enter(ctx context.Context, do func(body) (client.Ending, error)) error {
+	end := oneOf(g.process, "body", bodyEnds[:]...)
+	g.drawPanic(&g.doSpan)
+	held, letGo := context.WithCancel(g.open)
+	entered := make(chan error, 1)
+	done := make(chan struct{})
+	var ending client.Ending
+	var bodyErr error
+	var bodyReturned, returned bool
+
+	fn := func(inner context.Context, lock *client.Grant) error {
+		if g.Grant != nil || inner != ctx {
+			g.fail("Do calls its function twice or with another context")
+			return nil
+		}
+		g.Grant = lock
+		g.bodies = append(g.bodies, g)
+		entered <- nil
+		<-held.Done()
+		bodyErr = end()
+		bodyReturned = true
+		return bodyErr
+	}
+	go func() {
+		defer close(done)
+		defer recoverOwnPanic()
+		var err error
+		ending, err = do(fn)
+		returned = true
+		switch {
+		case g.Grant == nil:
+			if err == nil || ending != client.NotEnded {
+				g.fail("Do reports success without calling its function", ending, err)
+			}
+			letGo() // otherwise the parent context would retain held
+			entered <- err
+		case err != bodyErr || !bodyReturned:
+			g.fail("Do does not end as its function did", fmt.Sprint("Do returns ", err))
+		}
+	}()
+
+	g.leave = func() (client.Ending, bool) {
+		g.leave = nil
+		g.bodies = slices.DeleteFunc(g.bodies, func(other *grant) bool { return other == g })
+		letGo()
+		<-done
+		return ending, returned
+	}
+	return <-entered
+}
+
+// recoverOwnPanic stops a panic that this guest raised in a callback. It must be deferred.
+func recoverOwnPanic() {
+	if r := recover(); r != nil && r != errBody && r != errHook {
+		panic(r)
+	}
+}
+
+// release releases the lock for the workload and checks the result.
+func (g *grant) release(ctx context.Context) trace.Outcome {
+	g.releases++
+	watch, stop := g.monitor.watch(g.id())
+	defer stop()
+
+	// We usually let the callback return so that Do releases the lock. Sometimes we release the lock ourselves while
+	// the callback is still running.
+	var ending client.Ending
+	failure := trace.Failed // neither Do nor a panic reports why a release failed
+	if g.leave != nil && !g.oneIn("own-release", 4) {
+		ending = g.releaseByDo(watch)
+	} else {
+		ending, failure = g.releaseDirectly(ctx, watch)
+	}
+
+	switch {
+	case ending == client.NotEnded:
+		return failure
+	case g.ending != client.NotEnded && ending != g.ending:
+		g.fail("releases of one grant end differently", g.ending, ending)
+	case ending == client.Lost && watch.result.Resent:
+		g.fail("a release that was sent twice reports Lost", g.Grant)
+	}
+
+	g.ending = ending
+	if g.leave != nil { // the grant was released during the callback, so Do has nothing left to release
+		if again, returned := g.leave(); returned && again != ending {
+			g.fail("Do ends a grant differently than its function has", ending, again)
+		}
+	}
+	if ending == client.Released {
+		return trace.Released
+	}
+	guest.Explain(ctx, endingCauses[ending])
+	return trace.NotFound
+}
+
+// endingCauses maps each Ending to the cause it implies for a NotFound outcome.
+var endingCauses = map[client.Ending]trace.Cause{client.Lost: trace.CauseExpired, client.Gone: trace.CauseResent}
+
+// endingNames maps each Ending of a release that got a reply to the name that the Trace hook gets.
+var endingNames = map[client.Ending]string{client.Released: "released", client.Lost: "lost", client.Gone: "gone"}
+
+// releaseByDo ends the Do callback and returns the result of Do's release. w must be watching the grant.
+func (g *grant) releaseByDo(w *watch) client.Ending {
+	ending, returned := g.leave()
+	// Close may have ended the callback already. A concurrent release may also have ended the grant.
+	if !w.requested && g.closeCalled.IsZero() && g.monitor.granted[g.id()] {
+		g.fail("Do did not release the lock after its function ended")
+		// Sleep until a later step so that the simulator does not mask this report with a vaguer one about a failed
+		// release.
+		time.Sleep(time.Millisecond)
+	}
+	if !returned {
+		return g.endingAfterPanic(w)
+	}
+	if ending != client.NotEnded && (g.doSpan.began > 0 || g.releases == 1) {
+		g.checkSpan(&g.doSpan, endingNames[ending])
+	}
+	return ending
+}
+
+// releaseDirectly calls Release. It returns the Ending and, if that is NotEnded, the outcome of the failure. w must be
+// watching the grant.
+func (g *grant) releaseDirectly(ctx context.Context, w *watch) (ending client.Ending, failure trace.Outcome) {
+	s := span{key: g.Key()}
+	g.drawPanic(&s)
+	ctx = s.attach(g.drawCause(ctx), "release")
+	if g.oneIn("expiring", 2) {
+		ctx = expiringContext{ctx}
+	}
+
+	wasDone := ctx.Err() != nil
+	isLate := g.expectBy(ctx)
+	var err error
+	returned := false
+	func() {
+		defer recoverOwnPanic()
+		ending, err = g.Release(ctx)
+		returned = true
+	}()
+	if isLate() && !wasDone {
+		g.fail("Release keeps waiting after its context is done", ending, err)
+	}
+
+	switch {
+	case !returned:
+		return g.endingAfterPanic(w), trace.Failed
+	case (err == nil) != (ending != client.NotEnded):
+		g.fail("Release must return either an Ending or an error", ending, err)
+		return client.NotEnded, trace.Failed
+	case err == nil:
+		if s.began > 0 || g.releases == 1 && g.doSpan.began == 0 { // A grant that has ended needs no request.
+			g.checkSpan(&s, endingNames[ending])
+		}
+		return ending, trace.Failed
+	}
+
+	failure = g.checkError(ctx, "release", g.Key(), err)
+	g.checkSpan(&s, outcomeNames[failure])
+	switch {
+	case g.traced && s.err != err:
+		g.fail("Release returns another error than Options.Trace got", err, s.err)
+	case w.result.Kind == demux.EffectComplete, errors.Is(err, client.ErrClosed):
+	case wasDone || ctx.Err() == nil:
+		g.fail("Release gives up although its context did not end during the call", err)
+	default:
+		g.checkContextError(ctx, err)
+	}
+	return client.NotEnded, failure
+}
+
+// endingAfterPanic returns the result of a release whose caller never saw it. It never sends another release.
+func (g *grant) endingAfterPanic(w *watch) (ending client.Ending) {
+	if w.result.Outcome == demux.Released || w.result.Outcome == demux.NotFound {
+		ending, _ = g.Release((&span{key: g.Key()}).attach(context.Background(), "release"))
+	}
+	return ending
+}

@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"cmp"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter"
+	"ticketing/sim/engine/clock"
+)
+
+// A client must not retry an acquire on its own (rules busy and no-resend), but its caller may, for example with
+// client.Retry. A guest that runs such a helper reports each attempt, and the trace shows it as a call of its own.
+// Between attempts the checkers see no open call, while the workload still waits for the helper to return.
+
+// attempts holds what the workload needs to turn the attempts of a caller's acquire into calls.
+type attempts struct {
+	retries   int        // number of attempts after the first
+	between   bool       // an attempt has ended, and the next has not begun
+	cancelled bool       // the caller has cancelled the acquire
+	deadline  clock.Time // see adapter.Input.Deadline
+}
+
+// isRetryable reports whether a call with the given outcome certainly had no effect, so that a helper may repeat it.
+func isRetryable(outcome trace.Outcome) bool {
+	return outcome == trace.Busy || outcome == trace.NotSent
+}
+
+// attemptEnded ends the call for the current attempt of one of client c's acquires.
+func (w *workload) attemptEnded(c int, result *adapter.Effect) {
+	v, part := w.findOpenCall(c, result.Op)
+	if v == nil || part != trace.PartAcquire || v.attempts.between || !isRetryable(result.Outcome) {
+		breach("the client ends an attempt that is not in progress or cannot be repeated")
+	}
+	v.attempts.between = true
+	w.emitOutcome(c, v, result)
+}
+
+// attemptBegan starts the call for the next attempt of one of client c's acquires.
+func (w *workload) attemptBegan(c int, attempt *adapter.Effect) {
+	v, _ := w.findOpenCall(c, attempt.Op)
+	if v == nil || !v.attempts.between || v.attempts.retries+1 == adapter.AttemptsMax {
+		breach("the client begins an attempt before the previous one ended, or makes too many")
+	}
+	v.attempts.retries++
+	v.attempts.between, v.written = false, false
+	w.opsLeft = max(0, w.opsLeft-1)
+
+	e := w.clients.begin(trace.AcquireCalled, c)
+	e.Op, e.Key, e.Wait, e.Lease = attempt.Op, v.key, attempt.Wait, v.lease
+	if v.attempts.deadline != 0 {
+		e.Deadline = cmp.Or(v.attempts.deadline-e.Local, -1) // Zero means "no deadline".
+	}
+	w.emit()
+
+	if v.attempts.cancelled { // The cancellation raced with the start of this attempt.
+		w.clients.begin(trace.CancelCalled, c).Op = attempt.Op
+		w.emit()
+	}
+}
