@@ -393,6 +393,7 @@ func TestTLS(t *testing.T) {
 	}{
 		{addr, &tls.Config{RootCAs: trusted}, ""},
 		{"127.0.0.1", &tls.Config{RootCAs: trusted}, ""},
+		{"[::1%lo]:1", &tls.Config{RootCAs: trusted}, ""},
 		{"127.0.0.2", &tls.Config{RootCAs: trusted}, "127.0.0.2"},
 		{"127.0.0.2:1 127.0.0.1:1", &tls.Config{RootCAs: trusted}, ""},
 		{addr, &tls.Config{RootCAs: x509.NewCertPool()}, "unknown authority"},
