@@ -128,7 +128,7 @@ func affectsClient(e *trace.Event) bool {
 		return e.Client != trace.None
 	case trace.FaultInjected:
 		f := e.Fault
-		return f.Row().Suspends || f == fault.DataWithEnd || f == fault.TLSFailure || f == fault.SlowClose
+		return f.Row().Suspends || f == fault.DataWithEnd || f == fault.TLSFailure || f == fault.BlockedClose
 	}
 	return false
 }

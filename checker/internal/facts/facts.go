@@ -359,7 +359,7 @@ func (c *Client) IsChecking(conn *Conn) bool {
 	return First(c.Requests, func(req *Request) bool { return req.IsLeaderCheck() && req.Conn == conn.ID }) != nil
 }
 
-// IsClosing reports whether the client is blocked in a connection's Close; see fault.SlowClose.
+// IsClosing reports whether the client is blocked in a connection's Close; see fault.BlockedClose.
 func (c *Client) IsClosing() bool { return c.Highest < c.closingUntil }
 
 // IsBlocked reports whether a write or a Close is pending on any connection, including connections that are down.

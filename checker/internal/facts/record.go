@@ -145,16 +145,16 @@ func (c *Client) Record(e *trace.Event) {
 	default:
 		if e.Kind == trace.FaultInjected && e.Fault.Row().Suspends {
 			c.resumes = c.Highest + e.Pause
-		} else if e.Fault == fault.SlowClose {
-			c.recordSlowClose(e)
+		} else if e.Fault == fault.BlockedClose {
+			c.recordBlockedClose(e)
 		} else if c.Conn != nil {
 			c.recordOnConn(e, c.Conn)
 		}
 	}
 }
 
-// recordSlowClose records that the client's Close of a connection blocks for e.Pause.
-func (c *Client) recordSlowClose(e *trace.Event) {
+// recordBlockedClose records that the client's Close of a connection blocks for e.Pause.
+func (c *Client) recordBlockedClose(e *trace.Event) {
 	if !c.IsClosing() {
 		c.ClosingSince = c.Now()
 	}

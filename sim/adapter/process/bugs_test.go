@@ -103,6 +103,18 @@ func TestFindsListenerThatOutlivesItsCall(t *testing.T) {
 	require.Empty(t, result.Property, result.Evidence)
 }
 
+func TestFindsDurationsThatAreClamped(t *testing.T) {
+	config := sim.Config{FailFast: true, Spec: sim.Spec{
+		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 1, Ops: 8, Faults: "caller.bad-argument=0.5,others=0",
+	}}
+	require.NoError(t, config.Checks.UnmarshalText([]byte("terms,fatal,justified-failure")))
+	result := firstFailure(t, "clamps", config)
+	require.Equal(t, "terms", result.Property, result.Evidence)
+
+	result = run(t, runnerWithBug(t, "none"), result.Seed, config)
+	require.Empty(t, result.Property, result.Evidence)
+}
+
 // The test driver reads on a thread of its own, which sees a reply while the sender is preempted.
 func TestThreadedDriverExercisesRegisterFirst(t *testing.T) {
 	runner := runnerWithBug(t, "none")

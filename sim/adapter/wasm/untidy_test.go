@@ -20,7 +20,7 @@ func logOf(t *testing.T, c adapter.Client, f fault.Fault, inputs ...adapter.Inpu
 			return false, 0
 		}
 		f = fault.None
-		if asked == fault.SlowClose {
+		if asked == fault.BlockedClose {
 			return true, time.Second
 		}
 		return true, 0
@@ -53,7 +53,7 @@ func TestTransportFaults(t *testing.T) {
 		require.Equal(t, want, logOf(t, c, f, call, opened, received, ended), f)
 	}
 
-	require.Equal(t, []string{dialed, data, eof}, logOf(t, c, fault.SlowClose, call, opened, received, ended))
+	require.Equal(t, []string{dialed, data, eof}, logOf(t, c, fault.BlockedClose, call, opened, received, ended))
 	_, err := c.Step(c.Deadline(), &adapter.Input{Kind: adapter.Tick})
 	require.NoError(t, err)
 	require.Equal(t, []string{closed}, c.(adapter.Logger).TakeLog())

@@ -247,7 +247,7 @@ func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) (inject
 	cs.leave() // This is a callback from the client into simulator code.
 	transport := cs.withStream(choice.Network)
 	if injected = transport.draws(f); injected {
-		if f == fault.SlowClose {
+		if f == fault.BlockedClose {
 			pause = closePauses[transport.choose("conn.close-pause", len(closePauses))]
 		}
 		v := cs.begin(trace.FaultInjected, c)
@@ -259,7 +259,7 @@ func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) (inject
 	return injected, pause
 }
 
-// closePauses lists how long the SlowClose fault can block. The longest is the time that crypto/tls allows for writing
+// closePauses lists how long the BlockedClose fault can block. The longest is the time that crypto/tls allows for writing
 // its closing alert to a peer that has stopped reading.
 var closePauses = [...]clock.Time{10 * clock.Millisecond, 300 * clock.Millisecond, clock.Second, 5 * clock.Second}
 

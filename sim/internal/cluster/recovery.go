@@ -333,7 +333,7 @@ func (w *workload) callInRecovery(v *caller) {
 	case crowding:
 		lease += 1000 * uint32(v.index) // Start with distinct leases so that uniqueLease need not search.
 	case beingRefused:
-		wait <<= w.choose("caller.refused-wait", 4) // A caller that retries needs several seconds to reach its limits.
+		wait <<= 2 * w.choose("caller.refused-wait", 3) // A caller that retries needs time to use up its tries.
 	case blockingAgain:
 		lease = blockingLease + uint32(w.p.FreezeIn/clock.Millisecond)
 	case freezingLeader:

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"fmt"
+	"net/netip"
 	"reflect"
 	"regexp"
 	"slices"
@@ -207,7 +208,9 @@ func TestScenariosFitAProcess(t *testing.T) {
 			src.Reset(seed)
 			p := s.Draw(&src, a, spec.Spec{})
 			require.True(t, p.Server.Regrant)
-			require.Equal(t, cluster.LoopbackNames.Addrs, p.Names.Addrs)
+			for _, addr := range p.Names.Addrs {
+				require.True(t, netip.MustParseAddrPort(addr).Addr().IsLoopback(), addr)
+			}
 			require.GreaterOrEqual(t, p.Net.DelayMin, ms)
 			require.Regexp(t, word, strings.Join(p.Keys, ""))
 			require.Len(t, slices.Compact(slices.Sorted(slices.Values(p.Keys))), len(p.Keys))

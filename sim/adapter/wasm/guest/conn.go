@@ -289,7 +289,7 @@ func (c *conn) Close() error {
 		return c.opError("close", net.ErrClosed)
 	}
 	c.close()
-	if pause := hostMaybeInject(fault.SlowClose.String(), uint64(c.id)); pause > 0 {
+	if pause := hostMaybeInject(fault.BlockedClose.String(), uint64(c.id)); pause > 0 {
 		c.env.pause(time.Duration(pause))
 	}
 	c.env.Yield()

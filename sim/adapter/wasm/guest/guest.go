@@ -105,7 +105,7 @@ type Env struct {
 	lastConn trace.ConnID
 	unclosed []*conn // connections being dialed, or returned by Dial and not yet closed
 	blocked  int     // number of goroutines waiting for the network
-	paused   int     // number of goroutines sleeping in Yield, in a slow Close or after a preemption
+	paused   int     // number of goroutines sleeping in Yield, in a blocked Close or after a preemption
 
 	resumed time.Time       // see Resumed
 	origin  time.Time       // process start time; input deadlines are relative to it
