@@ -21,7 +21,7 @@ import (
 func checkFatalFrames(v *check.View) {
 	for i := range v.Conns {
 		conn := &v.Conns[i]
-		if !mustCloseForFrame(v, conn) || !v.HasReacted(conn.FatalAt) {
+		if !mustCloseForFrame(v, conn) || conn.AwaitsFatalBody() || !v.HasReacted(conn.FatalAt) {
 			continue
 		}
 		frame := v.FatalEvent(conn)

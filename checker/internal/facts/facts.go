@@ -257,7 +257,8 @@ type Conn struct {
 	Fatal     EventRef `state:"neutral: its presence is encoded"`
 	FatalRule rule.Invariant
 	FatalAt   Moment `state:"unused: slack"`
-	fatalWord [2]int `state:"report"` // the bounds of the frame's Word in Client.words
+	fatalSize int    `state:"unused: wire 0.4"` // see Client.declaredSize
+	fatalWord [2]int `state:"report"`           // the bounds of the frame's Word in Client.words
 
 	// BadFrame is the malformed frame or unknown error received on the connection, if any. Later bytes are not parsed
 	// into trace events.

@@ -192,6 +192,9 @@ func (c *Client) recordOnConn(e *trace.Event, conn *Conn) {
 	case trace.BytesReceived:
 		c.Input = Input{EventRef: RefTo(e), Rules: rule.Fatal.Set()} // The "fatal" rule defines valid input.
 		c.recordUnparsed(e)
+		if conn.AwaitsFatalBody() {
+			conn.FatalAt = c.Now()
+		}
 		conn.unparsed += len(e.Data)
 	case trace.ReplyRead:
 		conn.unparsed -= e.Size
@@ -514,6 +517,7 @@ func (c *Client) recordFatal(e *trace.Event, conn *Conn) {
 	}
 
 	conn.Fatal, conn.FatalRule, conn.FatalAt = c.Input.EventRef, ruleFor(e), c.Now()
+	conn.fatalSize = c.declaredSize(e)
 	if unmatched {
 		conn.FatalRule = rule.Unmatched
 	}

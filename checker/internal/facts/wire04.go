@@ -1,9 +1,12 @@
 package facts
 
 import (
+	"encoding/binary"
+
 	"ticketing/client/wire"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
+	"ticketing/model/wire04"
 )
 
 // This file handles version 0.4 of the wire protocol, in which replies are matched to requests by ID and do not include
@@ -70,3 +73,22 @@ func (c *Client) RejectionsInARow(call *Call) uint8 {
 
 // HasErrorReplies reports whether a node can fail a single request while keeping the connection open.
 func (c *Client) HasErrorReplies() bool { return c.Traits.Wire == trace.Wire04 }
+
+// replyBodyMax is the size of the longest reply's body, in bytes.
+const replyBodyMax = 16
+
+// declaredSize returns the size, in bytes, that the header of the malformed frame in e declares for the whole frame. It
+// returns 0 if there is no such header, or if no reply can be that long.
+func (c *Client) declaredSize(e *trace.Event) int {
+	if c.Traits.Wire != trace.Wire04 || e.Frame != wire.OpNone || e.Offset == 0 || len(e.Word) < wire04.HeaderSize {
+		return 0
+	}
+	if body := int(binary.BigEndian.Uint16(e.Word[1:])); body <= replyBodyMax {
+		return wire04.HeaderSize + body
+	}
+	return 0
+}
+
+// AwaitsFatalBody reports whether only part of conn's malformed frame has arrived. The client may reject the header
+// immediately, or read the whole frame before it looks at any of it.
+func (conn *Conn) AwaitsFatalBody() bool { return conn.unparsed < conn.fatalSize }
