@@ -227,8 +227,8 @@ const (
 	Return                       // Op, Outcome, Token, and the optional details: a call returns
 	Read                         // Conn: one thread reads data while another is preempted; see Setup.Reserve
 
-	// A retry helper, such as client.Retry, makes several attempts for one Acquire input. The trace shows each attempt as
-	// a call of its own. If the helper gives up between attempts, its Return must be Busy or NotSent.
+	// A retry helper, such as client.Retry, makes several attempts for one Acquire input. The trace shows each attempt
+	// as a call of its own. If the helper gives up between attempts, its Return must be Busy or NotSent.
 
 	AttemptEnded // Op, Outcome, Cause: an attempt returns Busy or NotSent to the helper
 	AttemptBegan // Op, Wait: the helper calls again, with the same key, lease and deadline

@@ -10,8 +10,8 @@ import (
 // for each promise, accept releases in the meantime, and report a promise that was not kept in time. A promise ends
 // when its release is called, or when any other release of the grant gets a reply.
 type promises struct {
-	// grants holds the outstanding promises. The value is false if a faulty node gave the grant to two callers that both
-	// promised to release it. We cannot tell which promise a release ends, so Close may wait but does not have to.
+	// grants holds the outstanding promises. The value is false if a faulty node gave the grant to two callers that
+	// both promised to release it. We cannot tell which promise a release ends, so Close may wait but does not have to.
 	grants facts.Table[bool]
 	// awaited is the release called in this step, if a promise was outstanding at the time.
 	awaited trace.OpID
@@ -38,8 +38,8 @@ func (k *promises) observe(v View) {
 	case e.Outcome == trace.Released || e.Outcome == trace.NotFound:
 		k.end(call.MatchKey)
 	case e.Op == k.awaited && e.Cause == trace.CauseClosed && !hasStopped(v):
-		v.Fail(rule.ShutDown, call.Called, "Close was waiting for a promised release, so it must accept releases for %s",
-			trace.Span(v.CloseGrace))
+		v.Fail(rule.ShutDown, call.Called,
+			"Close was waiting for a promised release, so it must accept releases for %s", trace.Span(v.CloseGrace))
 	}
 }
 

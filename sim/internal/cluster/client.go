@@ -113,7 +113,9 @@ func (cs *clients) start(c int) {
 	// allocating on every run.
 	if setup.Reserve == nil {
 		setup.Reserve = func(id trace.ConnID, size int) (int, trace.Time) { return cs.reserve(c, id, size) }
-		setup.MaybeInject = func(f fault.Fault, id trace.ConnID) (bool, trace.Time) { return cs.transportFault(c, f, id) }
+		setup.MaybeInject = func(f fault.Fault, id trace.ConnID) (bool, trace.Time) {
+			return cs.transportFault(c, f, id)
+		}
 		setup.Preempter = preempter{cs, c}
 	}
 	*setup = adapter.Setup{

@@ -259,8 +259,8 @@ func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) (inject
 	return injected, pause
 }
 
-// closePauses lists how long the BlockedClose fault can block. The longest is the time that crypto/tls allows for writing
-// its closing alert to a peer that has stopped reading.
+// closePauses lists how long the BlockedClose fault can block. The longest is the time that crypto/tls allows for
+// writing its closing alert to a peer that has stopped reading.
 var closePauses = [...]clock.Time{10 * clock.Millisecond, 300 * clock.Millisecond, clock.Second, 5 * clock.Second}
 
 // write starts a write for client c. It emits an event for each request that ends in this write and hands the bytes to

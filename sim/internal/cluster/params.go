@@ -103,8 +103,8 @@ type WorkloadParams struct {
 	// progress. It must be between 1 and trace.JoinsMax.
 	JoinsMax int
 
-	// ArrivalGap, if positive, makes the workload open-loop. Each client then gets one acquire at a random time in every
-	// interval of this length, whether or not earlier ones have returned, until all of its callers are busy.
+	// ArrivalGap, if positive, makes the workload open-loop. Each client then gets one acquire at a random time in
+	// every interval of this length, whether or not earlier ones have returned, until all of its callers are busy.
 	ArrivalGap clock.Time
 
 	// Promises is the probability that a caller promises to release its grant, as client.Do does, as a fraction of

@@ -144,8 +144,8 @@ func outlastTimeouts(p *builder) {
 	p.QuiescentIn = max(p.QuiescentIn, 12*wait)
 }
 
-// paceArrivals draws the time between the acquires of an open-loop workload. At the slowest pace, acquires keep arriving
-// during an outage for longer than the contract lets a call wait on a frozen node, and a timeout more. At the fastest,
+// paceArrivals draws the time between the acquires of an open-loop workload. At the slowest pace, acquires keep
+// arriving during an outage for one timeout longer than the contract lets a call wait on a frozen node. At the fastest,
 // they pile up within a few round trips.
 func paceArrivals(p *builder) {
 	slowest := (p.Traits.FrozenLimit() + p.Traits.LongestTimeout) / time.Duration(p.Callers)

@@ -55,8 +55,8 @@ func (c expiringContext) Err() error {
 	return nil
 }
 
-// expectBy starts watching an operation that must end as soon as ctx is done. Call isLate once, when the operation ends.
-// An operation is never late if the simulator held up one of the client's goroutines in the meantime.
+// expectBy starts watching an operation that must end as soon as ctx is done. Call isLate once, when the operation
+// ends. An operation is never late if the simulator held up one of the client's goroutines in the meantime.
 func (p *process) expectBy(ctx context.Context) (isLate func() bool) {
 	began := time.Now()
 	var doneAt time.Time

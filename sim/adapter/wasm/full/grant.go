@@ -40,8 +40,8 @@ type grant struct {
 	releases int           // number of releases that the workload has called
 	ending   client.Ending // the result of earlier releases of this grant
 
-	// leave ends the Do callback and waits for Do. It is nil unless the callback is running. Its second result is false if
-	// Do ended in a panic or runtime.Goexit instead of returning.
+	// leave ends the Do callback and waits for Do. It is nil unless the callback is running. Its second result is false
+	// if Do ended in a panic or runtime.Goexit instead of returning.
 	leave  func() (client.Ending, bool)
 	doSpan span // the release that Do makes
 }
