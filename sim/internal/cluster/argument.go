@@ -9,21 +9,33 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// The BadArgument fault passes an argument that the wire cannot carry, which the client must refuse (rule terms). Each
-// bad argument is derived from the call's valid one. If a client trims the key or lets the lease wrap around, its
-// request therefore still has the call's tag, and the report can name the call.
+// The BadArgument fault passes an argument that the wire cannot carry, which the client must refuse (rule terms). If it
+// writes a request anyway, we try to attribute that to the call. Otherwise the reply would seem to complete the wrong
+// call, and one mistake would be reported under several rules. A bad key is therefore a variation of the call's valid
+// one, and a call with too long a lease claims any request for its key that matches no tag.
 
-// spoilArgument replaces the key, lease or wait of the acquire in e and in with one that the wire cannot carry.
-func (w *workload) spoilArgument(e *trace.Event, in *adapter.Input) {
-	switch format := w.p.Traits.Wire; w.choose("caller.which-argument", 4) {
-	case 0:
-		in.Lease = w.drawTooLong(in.Lease, format.MaxLease())
-	case 1:
+// spoilArgument replaces the key, lease or wait of v's acquire with one that the wire cannot carry. e and in are the
+// results of beginAcquire.
+func (w *workload) spoilArgument(v *caller, e *trace.Event, in *adapter.Input) {
+	switch format, which := w.p.Traits.Wire, w.choose("caller.which-argument", 4); {
+	case which == 0 && w.badLeaseOp(v.client, v.key) == 0:
+		v.badLease = w.drawTooLong(in.Lease, format.MaxLease())
+		in.Lease = v.badLease
+	case which == 1:
 		in.Wait = w.drawTooLong(in.Wait, format.MaxWait())
 	default:
 		in.Key = w.drawBadKey(in.Key)
 	}
 	e.Word, e.Wait, e.Lease = []byte(in.Key), in.Wait, in.Lease
+}
+
+// badLeaseOp returns client c's pending acquire of key whose lease is too long, or 0. There is at most one.
+func (w *workload) badLeaseOp(c int, key int16) trace.OpID {
+	v := w.findCaller(c, func(v *caller) bool { return v.state == acquiring && v.key == key && v.badLease != 0 })
+	if v == nil {
+		return 0
+	}
+	return trace.OpOf(v.index, trace.PartAcquire)
 }
 
 // drawTooLong returns a duration beyond limit to replace a valid one. Both durations are in milliseconds.

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"ticketing/client/wire"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
@@ -80,7 +82,11 @@ func (cs *clients) recordOwner(c int16, m *wire.Message) {
 func (cs *clients) callOfAcquire(c int16, m *wire.Message) trace.OpID {
 	attributor := cs.all[c].process.attributor
 	if attributor == nil {
-		return cs.workload.acquireOp(tag{client: int(c), key: cs.keyOf(m.Key), lease: uint32(m.Lease) * 1000})
+		t := tag{client: int(c), key: cs.keyOf(m.Key), lease: uint32(m.Lease) * 1000}
+		if op := cs.workload.acquireOp(t); op != 0 || slices.Contains(cs.workload.retired, t) {
+			return op
+		}
+		return cs.workload.badLeaseOp(t.client, t.key)
 	}
 
 	cs.enter()

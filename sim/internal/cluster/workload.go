@@ -75,7 +75,8 @@ type caller struct {
 	// promised is true if the caller promised to release the grant of its latest acquire.
 	promised bool `state:"unused: no scope makes promises"`
 
-	attempts attempts `state:"unused: only guests retry"` // of the latest acquire
+	badLease uint32   `state:"unused: the core gets no bad arguments"` // the latest acquire's lease, if too long
+	attempts attempts `state:"unused: only guests retry"`              // of the latest acquire
 
 	// cancelledBy is the fault that scheduled the pending acquire's cancellation. The zero value means fault.Cancel.
 	cancelledBy fault.Fault `state:"unused: preemption"`
@@ -254,7 +255,7 @@ func (w *workload) acquire(v *caller) {
 	}
 	if w.draws(fault.BadArgument) {
 		injected = fault.BadArgument
-		w.spoilArgument(e, in)
+		w.spoilArgument(v, e, in)
 	} else if !hasDeadline && w.draws(fault.DoneContext) {
 		injected = fault.DoneContext
 		e.Deadline = w.endContext(v, in)
@@ -307,7 +308,7 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *a
 	v.state = acquiring
 	v.open |= 1 << trace.PartAcquire
 	v.returned, v.written, v.promised, v.cancelledBy = 0, false, false, fault.None
-	v.attempts = attempts{}
+	v.badLease, v.attempts = 0, attempts{}
 
 	in := w.clients.newInput(adapter.Acquire)
 	in.Op = trace.OpOf(v.index, trace.PartAcquire)
@@ -513,7 +514,7 @@ func (w *workload) emitOutcome(c int, v *caller, result *adapter.Effect) {
 	e.Attempts = result.Attempts
 	if v != nil && result.Outcome == trace.Granted && result.Lease == 0 {
 		// Reporting the lease is optional. Default to the requested lease, which is what the server grants.
-		e.Lease = v.lease
+		e.Lease = cmp.Or(v.badLease, v.lease)
 	}
 	w.emit()
 }
