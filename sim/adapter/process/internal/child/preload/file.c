@@ -14,6 +14,7 @@ static const struct {
     const char *path, *text;
 } fixed_files[] = {
     {"/proc/cpuinfo", "processor\t: 0\nmodel name\t: simulated\ncpu MHz\t\t: 1000.000\n\n"},
+    {"/proc/net/if_inet6", "00000000000000000000000000000001 01 80 10 80       lo\n"}, // Java needs this to use IPv6.
     {"/proc/stat", "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 0\n"},
     {"/sys/devices/system/cpu/online", "0\n"},
     {"/sys/devices/system/cpu/possible", "0\n"},
