@@ -3,6 +3,8 @@ package cluster
 import (
 	"strings"
 
+	"ticketing/model/fault"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/model/wire03"
 	"ticketing/sim/adapter"
@@ -59,4 +61,15 @@ func (w *workload) drawBadKey(key string) string {
 		bad = append(bad, "", key+" ", " "+key, key+" x", key+"\r", key+"\n", key+"\nx", key+"\xff", key+"\xc3")
 	}
 	return bad[w.choose("caller.bad-key", len(bad))]
+}
+
+// allowShortenedWait gives the run time for the acquire written in e if the client has shortened its wait to the wire's
+// limit. That is correct for a wait that was barely too long. A client that caps longer waits has already violated rule
+// terms, and simulating its hours of waiting would only slow down the sweep.
+func (cs *clients) allowShortenedWait(e *trace.Event) {
+	wait := clock.Time(e.Wait) * clock.Millisecond
+	isLongest := wait == cs.p.Traits.Wire.MaxWait() && cs.enabled(fault.BadArgument)
+	if isLongest && !cs.log.checker.Score().Broken.Has(rule.Terms) {
+		cs.expectWorkUntil(cs.queue.Now() + wait)
+	}
 }

@@ -4,10 +4,8 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
-	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/engine/clock"
 )
 
 // An ownerTable maps each owner ID to the client and acquire that used it. It treats owner IDs as opaque.
@@ -71,9 +69,6 @@ func (cs *clients) recordOwner(c int16, m *wire.Message) {
 	op := cs.callOfAcquire(c, m)
 	cs.owners[m.Owner] = ownerEntry{client: c, op: op}
 	cs.workload.noteWritten(int(c), op)
-	if wait := clock.Time(m.Wait) * clock.Second; wait == cs.p.Traits.Wire.MaxWait() && cs.enabled(fault.BadArgument) {
-		cs.expectWorkUntil(cs.queue.Now() + wait) // A client may shorten a wait that is barely too long.
-	}
 }
 
 // callOfAcquire returns the call that produced an acquire request, or 0 if there is none. Clients that implement
