@@ -91,16 +91,32 @@ func TestReplayStates(t *testing.T) {
 	require.Equal(t, sweep.FailsDifferently, buggy.Replay(&other, false).State)
 }
 
+// usuallyFails reports whether nearly every run with the scenario settings of file fails like file, and about as soon.
+// Any sound search then finds the failure, whichever random numbers it uses.
+func usuallyFails(t *testing.T, s *sweep.Session, file *replay.File) bool {
+	var branch choice.Branch
+	c := sim.Config{Spec: file.Spec, Source: &branch, StepsMax: 2 * file.Step, FailFast: true}
+	for i := range uint64(10) {
+		branch.Reset(file.Draws[:choice.ScenarioDraws(file.Draws)], 1<<32+i) // seeds that the search does not use
+		res, err := s.Run(file.Seed, c)
+		require.NoError(t, err)
+		if res.Property != file.Property {
+			return false
+		}
+	}
+	return true
+}
+
 func TestFuzzedRunsFindBugThatHasMoved(t *testing.T) {
 	correct, buggy := frugal(core.Default), frugal(buggy)
 	// A run leaves such a recording after one draw. With zeros for the rest, the callers stop after their first calls.
 	// Those can still meet the bug, and so can a recovery phase, so not every failing seed will do.
 	var file *replay.File
-	seedtest.Find(t, 1000, "fails, but passes once its recording is cut", func(seed uint64) bool {
+	seedtest.Find(t, 1000, "usually fails, but passes once its recording is cut", func(seed uint64) bool {
 		file, _ = record(t, buggy, seed, contended)
 		file.Draws = append(file.Draws[:choice.ScenarioDraws(file.Draws)], choice.Draw{})
 		_, own, _ := file.Replay(buggy, sim.Config{})
-		return file.Verdict == sim.Violation && own.Verdict == sim.Pass
+		return file.Verdict == sim.Violation && own.Verdict == sim.Pass && usuallyFails(t, buggy, file)
 	})
 
 	r := buggy.Replay(file, false)
@@ -117,7 +133,9 @@ func TestFuzzedRunsFindBugThatHasMoved(t *testing.T) {
 	require.Equal(t, sweep.NotReproduced, r.State, "a fuzzed run counts only under the property of the file")
 	require.Regexp(t, `^none of \d+ fuzzed runs violates match, but some fail in another way`, r.Why)
 	require.True(t, r.Fails())
-	require.Equal(t, file.Property, r.Others[0].Result.Property)
+	require.True(t, slices.ContainsFunc(r.Others, func(o sweep.Recording) bool {
+		return o.Result.Property == file.Property
+	}))
 
 	other.Verdict, other.Property = sim.Pass, ""
 	require.Equal(t, sweep.FailsDifferently, buggy.Replay(&other, false).State, "this file has no property")
