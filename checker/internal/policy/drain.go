@@ -55,7 +55,7 @@ func checkDrained(v View, l *lane, p *promises) {
 	if hasStopped(v) {
 		return
 	}
-	const note = "%s, so a lock may stay held until its lease expires, although Close may wait up to %s"
+	const note = "Close stopped waiting although %s; it may wait up to %s"
 	if req := requestToDrain(v); req != nil && !v.FindConn(req.Conn).Tainted {
 		v.Fail(rule.ShutDown, req.Frame, note, "a request is unanswered", trace.Span(v.CloseGrace))
 	}

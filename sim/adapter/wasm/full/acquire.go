@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -30,6 +31,9 @@ type acquire struct {
 	result   result // of the latest attempt; zero unless the core has completed it
 }
 
+// durationMax is the longest wait or lease that Acquire accepts.
+const durationMax = wire.MaxSeconds * time.Second
+
 // A method is a way to take a lock.
 type method int
 
@@ -51,8 +55,10 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	a.retry = a.drawRetry()
 	a.span = span{key: key, onBegin: a.attemptBegan, onEnd: a.attemptEnded}
 	g := &grant{process: p, doSpan: span{key: key}}
-	a.ctx = g.doSpan.attach(a.span.attach(p.drawCause(ctx), "acquire"), "release")
-	if wire.CheckKey(key) != nil || max(wait, lease) > wire.MaxSeconds*time.Second {
+	ctx, g.cancelDo = p.drawCause(ctx)
+	a.ctx = g.doSpan.attach(a.span.attach(ctx, "acquire"), "release")
+	if wire.CheckKey(key) != nil || max(wait, lease) > durationMax {
+		a.options = client.AcquireOptions{Wait: wait, Lease: lease} // A shortfall could make the options valid.
 		a.checkRefusal()
 		return guest.Grant{}, trace.NotSent
 	}
@@ -138,11 +144,11 @@ func (a *acquire) checkRefusal() {
 		a.key, a.options = "key", client.AcquireOptions{Lease: time.Second}
 		switch a.env.Choose("mistake", 7) {
 		case 0:
-			a.options.Wait = -1
+			a.options.Wait = oneOf(a.process, "bad-wait", -1, math.MinInt64, durationMax+1, math.MaxInt64)
 		case 1:
-			a.options.Lease = time.Millisecond - 1
+			a.options.Lease = oneOf(a.process, "short-lease", 0, -time.Second, time.Millisecond-1)
 		case 2:
-			a.options.Lease = oneOf(a.process, "no-lease", 0, -time.Second)
+			a.options.Lease = oneOf(a.process, "long-lease", durationMax+1, math.MaxInt64)
 		case 3:
 			a.method, a.retry.Tries = oneOf(a.process, "retry-method", retryAcquire, retryDo), -1
 		case 4:

@@ -23,6 +23,8 @@ func (p *process) close() {
 	defer p.closed()
 	if p.closeCalled.IsZero() {
 		p.closeCalled = time.Now()
+		stop := p.limitClose()
+		defer stop()
 	}
 	var others sync.WaitGroup
 	defer others.Wait()
@@ -47,8 +49,38 @@ func (p *process) close() {
 
 	done, cancel := context.WithCancel(context.Background())
 	cancel()
-	if again := p.client.Close(done); again != err {
+	again := p.client.Close(done)
+	if (again == nil) != (err == nil) || errors.Is(again, context.Canceled) {
 		p.fail("Close returns another result after the shutdown is complete", err, again)
+	}
+}
+
+// limitClose reports a shutdown that outlasts CloseGrace, until stop is called.
+//
+// The client needs a few short timers to end its connections, and the simulator can fire each of them late. We
+// therefore measure the excess with a longer chain of timers, which are just as late. The chain starts over whenever
+// the client is held up by a preemption or by a connection's Close.
+func (p *process) limitClose() (stop func()) {
+	const tick, ticksMax = 50 * time.Millisecond, 10
+	var timer *time.Timer
+	ticks, last, stopped := 0, time.Now(), false
+	timer = time.AfterFunc(p.closeGrace, func() {
+		if ticks++; p.wasDelayedSince(last) || p.monitor.streamsClosing > 0 {
+			ticks = 0
+		}
+		last = time.Now()
+		switch {
+		case stopped: // The timer had already fired when stop was called.
+		case ticks <= ticksMax:
+			timer.Reset(tick)
+		default:
+			p.fail("Close takes longer than CloseGrace",
+				fmt.Sprintf("it was called %v ago, and CloseGrace is %v", time.Since(p.closeCalled), p.closeGrace))
+		}
+	})
+	return func() {
+		stopped = true
+		timer.Stop()
 	}
 }
 

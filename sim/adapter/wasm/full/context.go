@@ -20,10 +20,13 @@ var causes = [...]error{
 	errors.Join(errCause, client.ErrIndeterminate, client.ErrBusy),
 }
 
-// drawCause returns a context that ends like ctx, but often with a cause.
-func (p *process) drawCause(ctx context.Context) context.Context {
-	if ctx.Done() == nil || !p.oneIn("with-cause", 2) {
-		return ctx
+// drawCause returns a context that ends like ctx, but often with a cause. The function cancels it if it can be done.
+func (p *process) drawCause(ctx context.Context) (context.Context, context.CancelFunc) {
+	if ctx.Done() == nil {
+		return ctx, func() {}
+	}
+	if !p.oneIn("with-cause", 2) {
+		return context.WithCancel(ctx)
 	}
 	cause := oneOf(p, "cause", causes[:]...)
 	caused, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
@@ -40,7 +43,7 @@ func (p *process) drawCause(ctx context.Context) context.Context {
 	}
 	forward()
 	context.AfterFunc(ctx, forward)
-	return caused
+	return caused, func() { cancel(cause) }
 }
 
 // An expiringContext reports its cancellation as an expired deadline. The workload gives no deadline to a release, so

@@ -42,8 +42,9 @@ type grant struct {
 
 	// leave ends the Do callback and waits for Do. It is nil unless the callback is running. Its second result is false
 	// if Do ended in a panic or runtime.Goexit instead of returning.
-	leave  func() (client.Ending, bool)
-	doSpan span // the release that Do makes
+	leave    func() (client.Ending, bool)
+	doSpan   span               // the release that Do makes
+	cancelDo context.CancelFunc // cancels the context of the call to Do
 }
 
 func (g *grant) id() grantID { return grantID{g.Key(), g.Token()} }
@@ -154,10 +155,14 @@ var endingNames = map[client.Ending]string{client.Released: "released", client.L
 
 // releaseByDo ends the Do callback and returns the result of Do's release. w must be watching the grant.
 func (g *grant) releaseByDo(w *watch) client.Ending {
+	if g.oneIn("cancel-do", 2) { // The release must ignore the context.
+		w.onRequest = g.cancelDo
+	}
 	ending, returned := g.leave()
-	// Close may have ended the callback already. A concurrent release may also have ended the grant.
-	if !w.requested && g.closeCalled.IsZero() && g.monitor.granted[g.id()] {
-		g.fail("Do did not release the lock after its function ended")
+
+	// Close may have ended the callback or the I/O loop already. Another release may also have ended the grant.
+	if w.result.Kind != demux.EffectComplete && g.closeCalled.IsZero() && g.releases == 1 {
+		g.fail("Do does not release the lock and wait for the result after its function ends")
 		// Sleep until a later step so that the simulator does not mask this report with a vaguer one about a failed
 		// release.
 		time.Sleep(time.Millisecond)
@@ -176,7 +181,9 @@ func (g *grant) releaseByDo(w *watch) client.Ending {
 func (g *grant) releaseDirectly(ctx context.Context, w *watch) (ending client.Ending, failure trace.Outcome) {
 	s := span{key: g.Key()}
 	g.drawPanic(&s)
-	ctx = s.attach(g.drawCause(ctx), "release")
+	ctx, cancel := g.drawCause(ctx)
+	defer cancel()
+	ctx = s.attach(ctx, "release")
 	if g.oneIn("expiring", 2) {
 		ctx = expiringContext{ctx}
 	}

@@ -18,7 +18,7 @@
 //	errors.go     an error matches one outcome, its reason, and the error and cause of its context
 //	trace.go      the Trace hook sees each request begin and end
 //	stats.go      Stats returns a consistent snapshot
-//	close.go      Close waits for Do, reports abandoned releases (see releases.go) and leaves nothing behind
+//	close.go      Close waits for Do, ends on time, reports abandoned releases and leaves nothing behind
 //	tls.go        the client accepts a node's certificate if and only if it is valid for that node
 //
 // In addition, no resources may accumulate during a run, and no log record, error or printed Options may contain the

@@ -20,9 +20,12 @@ type monitor struct {
 	alarm   *time.Timer // fires at due, as the I/O loop's timer should; the simulator may delay both
 	alarmAt time.Time   // when alarm fired; reset to zero by the next step
 
-	conns   map[demux.Generation]*connState // connections between EffectDial and InputClosed
-	writes  []uint32                        // checksums of writes that have not reached the transport yet
-	streams int                             // number of transport connections dialing or open
+	conns  map[demux.Generation]*connState // connections between EffectDial and InputClosed
+	writes []uint32                        // checksums of writes that have not reached the transport yet
+
+	// The transport's connections count as streams from the start of their dial until their Close returns.
+	streamsBegun, streamsEnded int
+	streamsClosing             int // calls to a stream's Close in progress
 
 	// pieceMax is the largest single write the transport receives. Longer writes from the core arrive in pieces.
 	pieceMax int
@@ -51,7 +54,7 @@ type grantID struct {
 // A watch records what the core does with the releases of the given grant.
 type watch struct {
 	grant     grantID
-	requested bool         // a release has reached the core
+	onRequest func()       // called when a release reaches the core; may be nil
 	result    demux.Effect // the most recent result; zero if no release has completed
 }
 
@@ -131,7 +134,9 @@ func (m *monitor) checkInput(in *demux.Input) string {
 	case in.Kind == demux.InputRelease:
 		m.releases[in.Op] = grantID{in.Key, in.Token}
 		for _, w := range m.watched {
-			w.requested = w.requested || w.grant == m.releases[in.Op]
+			if w.grant == m.releases[in.Op] && w.onRequest != nil {
+				w.onRequest()
+			}
 		}
 	case in.Kind == demux.InputCancel && m.releases[in.Op] != grantID{}:
 		return "a release is aborted instead of continuing in the background"
@@ -215,7 +220,7 @@ func (m *monitor) watch(grant grantID) (w *watch, stop func()) {
 
 // closed checks that no connections remain after Close returns. The argument identifies the call in failure reports.
 func (m *monitor) closed(which closeCall) {
-	if len(m.conns) > 0 || m.streams > 0 {
+	if len(m.conns) > 0 || m.streamsBegun > m.streamsEnded {
 		fail(m.env, adapter.PropertyCloseLeak, "Close returns before all connections have ended", which)
 	}
 }

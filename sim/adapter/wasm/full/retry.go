@@ -110,9 +110,11 @@ func (a *acquire) attemptEnded(err error) {
 func (a *acquire) endPause() {
 	t := &a.attempts
 	if t.pauseIsLate != nil && t.pauseIsLate() {
-		a.fail("Retry pauses beyond its backoff, its wait, its context or Close", fmt.Sprintf(
-			"it paused for %v after attempt %d, until %v into a wait of %v",
-			time.Since(t.ended), a.span.ended, time.Since(a.called), a.options.Wait))
+		a.fail("Retry pauses for too long",
+			fmt.Sprintf("it paused for %v after attempt %d, whose backoff is %v ± 50%%",
+				time.Since(t.ended), a.span.ended, a.backoff()),
+			fmt.Sprintf("it is now %v into a wait of %v; the context is done: %t; Close was called: %t",
+				time.Since(a.called), a.options.Wait, a.ctx.Err() != nil, !a.closeCalled.IsZero()))
 	}
 	t.pauseIsLate = nil
 }

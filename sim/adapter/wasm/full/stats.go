@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 
 	"ticketing/client"
@@ -52,6 +53,7 @@ func (p *process) checkStats() client.Stats {
 	from := len(l.recent)
 	l.recent = append(l.recent, l.current)
 	l.readers++
+	begun := p.monitor.streamsBegun
 	got := p.client.Stats()
 	l.readers--
 
@@ -61,6 +63,9 @@ func (p *process) checkStats() client.Stats {
 	}
 	if !slices.ContainsFunc(l.recent[from:], matches) {
 		p.fail("Stats returns values that the client never had", got, l.current)
+	}
+	if least := begun - p.monitor.streamsEnded; got.Connections < least {
+		p.fail("Stats omits a connection that is dialing, open or closing", got, fmt.Sprint("expected at least ", least))
 	}
 	return got
 }

@@ -42,7 +42,8 @@ func (p *process) drawPanic(s *span) {
 func (p *process) traceRequest(ctx context.Context, op, key string) func(string, error) {
 	s, ok := ctx.Value(spanKey(op)).(*span)
 	if !ok || key != s.key {
-		p.fail("Options.Trace does not get the caller's context, operation and key", op, key)
+		p.fail("Options.Trace does not get the caller's context, operation and key",
+			fmt.Sprintf("it got the operation %q and the key %q; the context is that of such a call: %t", op, key, ok))
 		return nil
 	}
 

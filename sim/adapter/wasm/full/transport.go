@@ -18,10 +18,10 @@ type transport struct {
 }
 
 func (t *transport) dial(ctx context.Context, addr string) (net.Conn, error) {
-	t.monitor.streams++
+	t.monitor.streamsBegun++
 	conn, err := t.env.Dial(ctx, addr)
 	if err != nil {
-		t.monitor.streams--
+		t.monitor.streamsEnded++
 		return nil, err
 	}
 
@@ -52,10 +52,12 @@ func (s *stream) Write(p []byte) (int, error) {
 }
 
 func (s *stream) Close() error {
+	s.monitor.streamsClosing++
 	err := s.Conn.Close()
+	s.monitor.streamsClosing--
 	if !s.closed { // count the stream as closed even if Close failed
 		s.closed = true
-		s.monitor.streams--
+		s.monitor.streamsEnded++
 	}
 	return err
 }
