@@ -44,7 +44,8 @@ func (w *workload) badLeaseOp(c int, key int16) trace.OpID {
 func (w *workload) drawTooLong(valid uint32, limit clock.Time) uint32 {
 	const day = 24 * 3600 * 1000
 	modulus := uint32(w.p.Traits.Wire.MaxWait()/clock.Millisecond) + 1000 // the field wraps around here
-	tooLong := [...]uint32{uint32(limit/clock.Millisecond) + 1000, modulus + valid, day, 7 * day}
+	longest := uint32(limit / clock.Millisecond)
+	tooLong := [...]uint32{longest + 1000, longest + 1, modulus + valid, day, 7 * day}
 	return tooLong[w.choose("caller.too-long", len(tooLong))]
 }
 
