@@ -38,6 +38,9 @@ type Params struct {
 	// FreezeIn, if positive, ends the recovery phase with a long wait, and freezes the leader this long after the wait
 	// begins. The leader is spared if the other nodes could not elect a new one.
 	FreezeIn clock.Time
+	// FreezeCalls is the number of long waits per client, at least 1 if FreezeIn is set. They begin one after
+	// another, until the client must have noticed the frozen node.
+	FreezeCalls int
 
 	Rates   Rates   // how likely each fault is
 	Budgets Budgets // maximum number of times each fault is injected per run

@@ -40,7 +40,7 @@ const (
 
 	// The remaining stages run only if Params.FreezeIn is set.
 	blockingAgain   // like blockingKey, possibly after an idle period
-	freezingLeader  // start a long wait for the reserved key, during which the leader freezes
+	freezingLeader  // start long waits for the reserved key, during which the leader freezes
 	unblockingAgain // release the reserved key at the new leader
 
 	afterRecovery
@@ -87,12 +87,12 @@ func (r *recovery) inProgress() bool { return r.stage != beforeRecovery && r.sta
 // reasons:
 //
 //   - Up to keptMax callers stop early and must be replaced; see keepForRecovery.
-//   - During recovery, one caller holds a lock while p.Crowd others wait for it.
+//   - During recovery, one caller holds a lock while p.Crowd or p.FreezeCalls others wait for it.
 func (p *Params) allCallers() int {
 	if !p.Recovery {
 		return p.Callers
 	}
-	return max(p.Callers+keptMax, p.Crowd+1)
+	return max(p.Callers+keptMax, p.Crowd+1, p.FreezeCalls+1)
 }
 
 // recoveryAttempts returns how many attempts a client gets to acquire a free lock in the recovery phase. A correct
@@ -115,10 +115,10 @@ func (p *Params) recoveryAcquires() int {
 	if !p.Recovery {
 		return 0
 	}
-	return 2*p.recoveryAttempts() + failedKeysMax + 1 + p.Crowd + 1 + 2
+	return 2*p.recoveryAttempts() + failedKeysMax + 1 + p.Crowd + 1 + 1 + p.FreezeCalls
 }
 
-// frozenWait returns the wait of the acquire in the freezingLeader stage, in milliseconds. If the wire format allows,
+// frozenWait returns the wait of an acquire in the freezingLeader stage, in milliseconds. If the wire format allows,
 // it lasts twice as long after the freeze as the client may take to notice.
 func (p *Params) frozenWait() uint32 {
 	return uint32(min(p.FreezeIn+2*p.Traits.FrozenLimit(), p.Traits.Wire.MaxWait()) / clock.Millisecond)
@@ -242,13 +242,17 @@ func (w *workload) beginTurn() (begun bool) {
 		eligible = func(v *caller) bool { return v.keeps && v.state == finished }
 	}
 
-	delay := w.delayOfTurn()
+	delay, gap := w.delayOfTurn(), clock.Time(0)
+	if w.recovery.stage == freezingLeader && w.p.FreezeCalls > 1 {
+		gap = (w.p.FreezeIn + w.p.Traits.FrozenLimit() + w.p.Traits.LongestTimeout) / clock.Time(w.p.FreezeCalls)
+	}
 	for c := range w.p.Clients {
-		calls := w.callsInTurn(c)
+		calls, at := w.callsInTurn(c), delay
 		for k := 0; k < w.perClient && calls > 0; k++ {
 			if v := w.of(c, k); eligible(v) {
 				v.state = recovering
-				w.schedule(v, Window{Min: delay, Max: delay})
+				w.schedule(v, Window{Min: at, Max: at})
+				at += gap
 				w.working[c]++
 				calls--
 				begun = true
@@ -282,6 +286,8 @@ func (w *workload) callsInTurn(c int) int {
 		turns = t.numKeys
 	case r.stage == crowding:
 		calls = w.p.Crowd
+	case r.stage == freezingLeader:
+		calls = w.p.FreezeCalls
 	}
 	if r.turn >= turns {
 		return 0

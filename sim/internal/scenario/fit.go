@@ -83,7 +83,7 @@ func fit(p *builder) {
 		// A client need not cap its wait at the deadline, so the server may keep waiting after the caller gives up.
 		p.QuiescentIn += time.Duration(p.Workload.WaitWithDeadline) * ms
 	}
-	p.StepsMax = 200_000 + 1000*int64(p.Ops+p.Clients*p.Crowd)
+	p.StepsMax = 200_000 + 1000*int64(p.Ops+p.Clients*(p.Crowd+p.FreezeCalls))
 	if a.Cost > 1 && p.given.Ops == 0 && !p.isOutage() {
 		// An operation usually takes about six steps, but can take a thousand if the client redials in a tight loop.
 		p.LastCallStep = 2048 + 16*int64(p.Ops)
@@ -123,6 +123,10 @@ func fitRecovery(p *builder) {
 	// The leader may freeze before the client's first heartbeat, or after several.
 	if p.Nodes >= 3 && p.Rates[fault.SilentNode] > 0 && p.rarely("scenario.freeze", 2) {
 		p.FreezeIn = logUniform(p, "scenario.freeze-in", 250*ms, 32*time.Second)
+		p.FreezeCalls = 1
+		if p.rarely("scenario.freeze-open-loop", 6) {
+			p.FreezeCalls = min(openLoopCallers, cmp.Or(p.given.Callers, openLoopCallers))
+		}
 	}
 
 	if !p.adapter.Tuned {
@@ -130,7 +134,7 @@ func fitRecovery(p *builder) {
 		// The delay must be well below the shortest timeout, because connecting takes up to five messages.
 		p.Net.DelayMax = min(p.Net.DelayMax, max(ms, p.Traits.ShortestTimeout/32))
 		p.Net.DelayMin = min(p.Net.DelayMin, p.Net.DelayMax)
-		p.Net.Conns += p.Clients * p.Crowd // The client may dial once per call.
+		p.Net.Conns += p.Clients * max(p.Crowd, p.FreezeCalls) // The client may dial once per call.
 	}
 }
 
