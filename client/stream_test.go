@@ -170,7 +170,7 @@ func TestKeyUpdates(t *testing.T) {
 }
 
 // Callers are not delayed by a transport that takes three seconds to close.
-func TestBlockedClose(t *testing.T) {
+func TestSlowClose(t *testing.T) {
 	for name, end := range map[string]func(t *testing.T, s *clienttest.Server, c *client.Client){
 		"by the network": func(_ *testing.T, s *clienttest.Server, _ *client.Client) { s.Network.Reset() },
 		"by a cancel": func(t *testing.T, _ *clienttest.Server, c *client.Client) {
