@@ -40,6 +40,9 @@ type disturbance struct {
 	ready     bool         // see isReady
 	readyFrom facts.Moment `state:"neutral: its order is encoded"` // when the client last became ready
 
+	calledAt facts.Moment `state:"unused: slack"` // when the latest call began
+	idleAt   facts.Moment `state:"unused: slack"` // the latest time at which an idle timeout may have fired
+
 	fresh bool `state:"scratch"` // the current event brings a new disturbance, not the aftermath of an old one
 }
 
@@ -73,6 +76,12 @@ func (d *disturbance) mayBackOff(v *check.View) bool {
 	return !v.HasPassed(d.warning, v.Traits.LongestTimeout)
 }
 
+// mayBeClosingIdle reports whether the client may have decided to close an idle connection just before call began. The
+// trace shows the close only later, but the client already lacks the connection.
+func (d *disturbance) mayBeClosingIdle(v *check.View, call *facts.Call) bool {
+	return v.HasSlack() && !v.Precedes(d.idleAt, call.Start)
+}
+
 // isQuiet reports whether the client has had time to handle all earlier disturbances, so none can race with the current
 // event.
 func (d *disturbance) isQuiet(v *check.View) bool { return v.HasReacted(d.latest) }
@@ -85,9 +94,25 @@ func (d *disturbance) update(v *check.View) {
 	}
 	d.fresh = d.fresh || isDisturbance(v)
 
+	if v.HasSlack() {
+		d.trackIdleTimeout(v)
+	}
+
 	// When the client closes a connection, the close counts as external only if a timer may have triggered it.
 	if d.fresh && (v.Event.Kind != trace.ConnClosed || v.IsTimerDue()) {
 		d.external = v.Now()
+	}
+}
+
+// trackIdleTimeout notes when a timer fires in a client that has had no calls for its shortest timeout.
+func (d *disturbance) trackIdleTimeout(v *check.View) {
+	isCall := v.Event.Kind == trace.AcquireCalled || v.Event.Kind == trace.ReleaseCalled
+	wasIdle := len(v.Calls) == 0 || isCall && len(v.Calls) == 1
+	if v.BeginsStep && v.IsTimerDue() && wasIdle && v.MayHavePassed(d.calledAt, minGiveUpDelay(v)) {
+		d.idleAt = v.Now()
+	}
+	if isCall {
+		d.calledAt = v.Now()
 	}
 }
 

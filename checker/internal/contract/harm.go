@@ -32,7 +32,7 @@ func checkFailure(v *check.View, d *disturbance) {
 	case call.Stage != facts.Queued:
 		v.Fail(rule.JustifiedFailure, facts.RefOfKind(trace.FrameWritten), "its connection is up, and %s",
 			nothingWrong(v))
-	case d.hasFoundReady(v, call) && !mayBeFull(v) && !d.mayBackOff(v):
+	case d.hasFoundReady(v, call) && !mayBeFull(v) && !d.mayBackOff(v) && !d.mayBeClosingIdle(v, call):
 		v.Fail(rule.JustifiedFailure, call.Called, "%s, but the client is connected and %s, and %s",
 			subjectText(v, call), capacityText(v, len(v.Calls)-1), nothingWrong(v))
 	}
