@@ -23,8 +23,12 @@ func (w *workload) spoilArgument(v *caller, e *trace.Event, in *adapter.Input) {
 	case which == 0 && w.badLeaseOp(v.client, v.key) == 0:
 		v.badLease = w.drawTooLong(in.Lease, format.MaxLease())
 		in.Lease = v.badLease
-	case which == 1:
+	case which == 1 && !w.p.Traits.Cancel:
 		in.Wait = w.drawTooLong(in.Wait, format.MaxWait())
+	case which == 1 && w.enabled(fault.Cancel):
+		// Give up on a call that is not refused. A client could spend hours redialing, and exhaust the run's steps.
+		in.Wait = w.drawTooLong(in.Wait, format.MaxWait())
+		w.schedule(v, Window{Min: w.p.Traits.LongestTimeout, Max: w.p.Traits.LongestTimeout})
 	default:
 		in.Key = w.drawBadKey(in.Key)
 	}
@@ -64,13 +68,13 @@ func (w *workload) drawBadKey(key string) string {
 	return bad[w.choose("caller.bad-key", len(bad))]
 }
 
-// allowShortenedWait gives the run time for the acquire written in e if the client has shortened its wait to the wire's
-// limit. That is correct for a wait that was barely too long. A client that caps longer waits has already violated rule
-// terms, and simulating its hours of waiting would only slow down the sweep.
+// allowShortenedWait gives the run time for the acquire written in e if a client that cannot cancel has shortened its
+// wait to the wire's limit. That is correct for a wait that was barely too long. A client that caps longer waits has
+// already violated rule terms, and simulating its hours of waiting would only slow down the sweep.
 func (cs *clients) allowShortenedWait(e *trace.Event) {
 	wait := clock.Time(e.Wait) * clock.Millisecond
 	isLongest := wait == cs.p.Traits.Wire.MaxWait() && cs.enabled(fault.BadArgument)
-	if isLongest && !cs.log.checker.Score().Broken.Has(rule.Terms) {
+	if isLongest && !cs.p.Traits.Cancel && !cs.log.checker.Score().Broken.Has(rule.Terms) {
 		cs.expectWorkUntil(cs.queue.Now() + wait)
 	}
 }
