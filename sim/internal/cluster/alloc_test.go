@@ -33,6 +33,8 @@ func TestWarmClusterAllocatesNothing(t *testing.T) {
 				src.Reset(seed)
 				p := s.Draw(&src, core.Default, short)
 				p.Rates[fault.ClientCrash] = 0
+				// A map with hundreds of owners is deliberately not reused; see state.Clear.
+				p.Crowd, p.FreezeCalls = min(p.Crowd, 16), min(p.FreezeCalls, 16)
 				c.Reset(&p, &src)
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
