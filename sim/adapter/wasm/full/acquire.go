@@ -10,8 +10,8 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/demux"
-	"ticketing/client/wire"
 	"ticketing/model/trace"
+	"ticketing/model/wire03"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/wasm/guest"
 )
@@ -32,7 +32,7 @@ type acquire struct {
 }
 
 // durationMax is the longest wait or lease that Acquire accepts.
-const durationMax = wire.MaxSeconds * time.Second
+const durationMax = wire03.MaxSeconds * time.Second
 
 // A method is a way to take a lock.
 type method int
@@ -57,7 +57,7 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	g := &grant{process: p, doSpan: span{key: key}}
 	ctx, g.cancelDo = p.drawCause(ctx)
 	a.ctx = g.doSpan.attach(a.span.attach(ctx, "acquire"), "release")
-	if wire.CheckKey(key) != nil || max(wait, lease) > durationMax {
+	if !wire03.ValidKey([]byte(key)) || max(wait, lease) > durationMax {
 		a.options = client.AcquireOptions{Wait: wait, Lease: lease} // A shortfall could make the options valid.
 		a.checkRefusal()
 		return guest.Grant{}, trace.NotSent
