@@ -58,20 +58,22 @@ func (p *process) close() {
 // limitClose reports a shutdown that outlasts CloseGrace, until stop is called.
 //
 // The client needs a few short timers to end its connections, and the simulator can fire each of them late. We
-// therefore measure the excess with a longer chain of timers, which are just as late. The chain starts over whenever
-// the client is held up by a preemption or by a connection's Close.
+// therefore measure the excess with a longer chain of timers, which are just as late. We start over whenever the
+// client is held up by a connection's Close or by a preemption, which can delay even the start of the grace period.
 func (p *process) limitClose() (stop func()) {
 	const tick, ticksMax = 50 * time.Millisecond, 10
 	var timer *time.Timer
 	ticks, last, stopped := 0, time.Now(), false
 	timer = time.AfterFunc(p.closeGrace, func() {
-		if ticks++; p.wasDelayedSince(last) || p.monitor.streamsClosing > 0 {
-			ticks = 0
-		}
+		heldUp := p.wasDelayedSince(last) || p.monitor.streamsClosing > 0
 		last = time.Now()
 		switch {
 		case stopped: // The timer had already fired when stop was called.
-		case ticks <= ticksMax:
+		case heldUp:
+			ticks = 0
+			timer.Reset(p.closeGrace)
+		case ticks < ticksMax:
+			ticks++
 			timer.Reset(tick)
 		default:
 			p.fail("Close takes longer than CloseGrace",
