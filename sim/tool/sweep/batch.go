@@ -13,8 +13,8 @@ import (
 type batch struct {
 	sim.Spec     // validated and in canonical form
 	Seeds        Range
-	UntilFailure bool // stop after the first seed that fails
-	StartsSweep  bool // Seeds.From is the first seed of the sweep
+	UntilFailure bool   // stop after the first seed that fails
+	SweepFrom    uint64 // the first seed of the sweep
 }
 
 func init() {
@@ -30,7 +30,7 @@ func (b batch) Run(primary, verifier *worker.Runner) any {
 // runOn runs the batch on the primary session and returns the combined results. It uses the verifier session to rerun:
 //
 //   - every seed with a violation, to check that the failure does not depend on earlier runs;
-//   - a sample of the passing seeds, to check determinism.
+//   - the sweep's first seeds and a sample of the others, if they pass, to check determinism.
 func (b batch) runOn(primary, verifier *Session) (sum Sum) {
 	for seed := b.Seeds.From; seed < b.Seeds.To; seed++ {
 		res, err := primary.Run(seed, sim.Config{Spec: b.Spec})
@@ -52,18 +52,17 @@ func (b batch) runOn(primary, verifier *Session) (sum Sum) {
 	return sum
 }
 
-// determinismEvery is the sampling interval of the determinism check, in seeds.
-const determinismEvery = 128
+const (
+	// determinismEvery is the sampling interval of the determinism check, in seeds.
+	determinismEvery = 128
+	// determinismFirst is how many seeds at the start of a sweep are always checked, so that a short sweep is checked
+	// too. One seed is not enough, because in some runs the client never gets to write a request.
+	determinismFirst = 3
+)
 
 // checksDeterminism reports whether a passing seed should be rerun to check that it is deterministic.
 func (b batch) checksDeterminism(seed uint64) bool {
-	// For a driver, always check the first seed, because most driver sweeps are too short for the sampling below. A
-	// driver is a separate program and may depend on inputs that the simulator does not control, such as files.
-	if b.Driver != "" && b.StartsSweep && seed == b.Seeds.From {
-		return true
-	}
-	// Pick the last seed of each interval, so that very short sweeps avoid the cost of warming up a second runner.
-	return seed%determinismEvery == determinismEvery-1
+	return seed-b.SweepFrom < determinismFirst || seed%determinismEvery == determinismEvery-1
 }
 
 // A batchRunner runs batches one at a time and rechecks their findings.

@@ -26,8 +26,11 @@ func Reproducible(r *sim.Result) bool { return r.Symptom != symptomNotReproducib
 func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
 	var second sim.Result
 	if !first.Fails() {
-		// Periodically switch the second run to a clone of the cluster, to test cloning as well.
-		again := sim.Config{Spec: first.Spec, FailFast: first.FailFast, CloneEvery: first.CloneInterval()}
+		// New clients expose any state that the first run inherited from an earlier seed. We also switch the second run
+		// to a clone of the cluster periodically, to test cloning.
+		again := sim.Config{
+			Spec: first.Spec, FailFast: first.FailFast, NewClients: true, CloneEvery: first.CloneInterval(),
+		}
 		second, _ = s.Run(first.Seed, again) // Cannot fail: the Spec was already validated.
 		if first.SameRun(&second) {
 			return first

@@ -68,7 +68,7 @@ func TestClientIsBlamed(t *testing.T) {
 				m, err := demux.New(o)
 				return &unruly{Core: m, bug: bug}, err
 			})
-			seeds := sweep.Range{From: 124, To: 128}
+			seeds := sweep.Range{To: 4}
 			total, _ := run(sweep.Options{Spec: shortRun, Seeds: seeds, Workers: 1, Adapter: a})
 			require.NotEmpty(t, total.Findings)
 			for _, f := range total.Findings {

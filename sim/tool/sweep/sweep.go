@@ -180,7 +180,7 @@ func (s *scheduler) work(ctx context.Context) {
 			}
 		}
 
-		b := batch{Spec: s.Spec, Seeds: seeds, UntilFailure: s.UntilFailure, StartsSweep: seeds.From == s.Seeds.From}
+		b := batch{Spec: s.Spec, Seeds: seeds, UntilFailure: s.UntilFailure, SweepFrom: s.Seeds.From}
 		sum, crashed, err := w.run(b)
 		if sum.Seeds > 0 {
 			if complete := s.recordBatch(t, seeds.From, sum); complete {
