@@ -233,3 +233,13 @@ func (a *analysis) returned(i opIndex) model.Stamp { return a.h.Ops[i].Return }
 
 // lease returns the minimum duration of g's lease, in nanoseconds.
 func (a *analysis) lease(g *grant) int64 { return a.h.Header.LeaseFloor(a.h.Ops[g.acquire].Lease) }
+
+// written returns when g's request was written, or when its acquire was called if the history has no write time.
+func (a *analysis) written(g *grant) model.Stamp {
+	return a.called(g.acquire).After(a.h.Ops[g.acquire].WriteDelay)
+}
+
+// validUntil returns the end of the validity that the client reported for g, allowing for drift.
+func (a *analysis) validUntil(g *grant) model.Stamp {
+	return a.written(g).After(a.h.Header.LeaseFloor(a.h.Ops[g.acquire].Validity))
+}

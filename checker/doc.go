@@ -11,7 +11,9 @@
 //   - A grant starts only after the previous grant has ended.
 //   - If a release returned Released, that release ends the grant. Otherwise the grant may end through an Indeterminate
 //     release or lease expiry.
-//   - A lease lasts at least its length minus the declared clock drift, and may expire at any later time.
+//   - A lease lasts at least its length minus the declared clock drift, and may expire at any later time. It counts
+//     from the grant, or from when the request was written if that is later.
+//   - A lease also lasts for any validity that the client reported, minus the same drift.
 //   - A release returns NotFound only after the grant has ended. If the release was resent, an earlier attempt may have
 //     ended the grant.
 //   - An Indeterminate release takes effect at any time after its call, or never.

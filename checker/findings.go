@@ -157,14 +157,26 @@ func (a *analysis) explainEnd(g *grant, quoted opIndex) (lines []string) {
 
 	reason := ", because of its release"
 	if endedBy == g.acquire {
-		reason = fmt.Sprintf(": its lease began at %s or later, for at least %s",
-			model.Seconds(g.start.At), model.Seconds(a.lease(g)))
+		reason = ": " + a.explainExpiry(g)
 		if g.unrequested == none {
 			reason += ", and nothing released it earlier"
 		}
 	}
 	return append(lines,
 		fmt.Sprintf("%s held the lock until %s or later%s", a.grantName(g.acquire), model.Seconds(g.end.At), reason))
+}
+
+// explainExpiry explains why g's lease cannot have expired earlier.
+func (a *analysis) explainExpiry(g *grant) string {
+	began, why := g.start, ""
+	if written := a.written(g); began.Before(written) {
+		began, why = written, ", when its request was written,"
+	}
+	if began.After(a.lease(g)).Before(a.validUntil(g)) {
+		return "the client reported it as valid until then"
+	}
+	return fmt.Sprintf("its lease began at %s%s or later, for at least %s",
+		model.Seconds(began.At), why, model.Seconds(a.lease(g)))
 }
 
 // explainStart explains why g cannot have started earlier by tracing the grants that delayed it.

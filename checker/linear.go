@@ -167,8 +167,11 @@ func (a *analysis) schedule(g *grant, start model.Stamp) {
 	}
 }
 
-// expiry returns the earliest expiry of g's lease, counted from g.start.
-func (a *analysis) expiry(g *grant) model.Stamp { return g.start.After(a.lease(g)) }
+// expiry returns the earliest expiry of g's lease. The lease begins neither before g.start nor before its request is
+// written, and lasts at least as long as the client reported.
+func (a *analysis) expiry(g *grant) model.Stamp {
+	return g.start.Later(a.written(g)).After(a.lease(g)).Later(a.validUntil(g))
+}
 
 // countCheckable computes Result.Grants.
 func (a *analysis) countCheckable() (n int) {

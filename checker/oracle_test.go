@@ -21,6 +21,7 @@ type oracleOp struct {
 	key    int
 	token  uint64
 	lease  int64 // nanoseconds
+	relied int64 // the time until which the caller may rely on the lock, whenever it was granted
 }
 
 type oracleEffect uint8
@@ -83,6 +84,8 @@ func (o *oracle) linearizable(h *model.History, include func(*model.Op) bool) bo
 
 func (o *oracle) add(h *model.History, op *model.Op) {
 	p := oracleOp{key: int(op.Key), token: op.Token, lease: h.Header.LeaseFloor(op.Lease)}
+	written := op.Call.At + op.WriteDelay
+	p.relied = max(written+p.lease, written+h.Header.LeaseFloor(op.Validity))
 	returns := true
 	switch {
 	case op.Lane && !laneReleaseCounts(h, op):
@@ -184,7 +187,7 @@ func (o *oracle) effect(s oracleState, i int) (oracleState, bool) {
 		if holder != 0 || op.effect == takes && s.last != 0 && o.ops[s.last-1].token >= op.token {
 			return s, false
 		}
-		next.holder[op.key], next.until[op.key] = int8(i+1), s.now+int8(op.lease)
+		next.holder[op.key], next.until[op.key] = int8(i+1), max(s.now+int8(op.lease), int8(op.relied))
 		if op.effect == takes {
 			next.last = int8(i + 1)
 		}

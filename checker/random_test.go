@@ -53,6 +53,7 @@ func TestRandomHistories(t *testing.T) {
 					seen[checkTimeouts(t, checkers, &oracle, r.h, *scaled)]++
 				}
 				seen[acrossKeys]++
+				seen[decisiveField(&oracle, r.h, want)]++
 				seen[r.h.Header]++
 				for _, op := range r.h.Ops {
 					kind := model.Op{Kind: op.Kind, Outcome: op.Outcome, Attempts: op.Attempts, Lane: op.Lane}
@@ -66,13 +67,33 @@ func TestRandomHistories(t *testing.T) {
 			if !long.On() {
 				return // too few histories for the rarest kinds
 			}
-			// Every property or none; across keys or not; 4 headers; 20 kinds of operations; 4 lane cases.
-			require.Equal(t, len(Properties)+1+2+4+20+4, len(seen))
+			// Every property or none; across keys or not; 4 headers; 20 kinds of operations; 4 lane cases; 2 fields.
+			require.Equal(t, len(Properties)+1+2+4+20+4+2, len(seen))
 			for what, n := range seen {
 				require.Greater(t, n, 3, what)
 			}
 		})
 	}
+}
+
+// decisiveField names the optional field of an acquire that turns h into a violation, or returns "".
+func decisiveField(o *oracle, h model.History, v Verdict) string {
+	passesWithout := func(erase func(*model.Op)) bool {
+		h.Ops = slices.Clone(h.Ops)
+		for i := range h.Ops {
+			erase(&h.Ops[i])
+		}
+		got, _ := o.check(&h)
+		return got == Pass
+	}
+	switch {
+	case v == Pass:
+	case passesWithout(func(op *model.Op) { op.Validity = 0 }):
+		return "the reported validity"
+	case passesWithout(func(op *model.Op) { op.WriteDelay = 0 }):
+		return "the write time"
+	}
+	return ""
 }
 
 // laneCaseOf says at which stage of its grant a lane release starts.
@@ -162,7 +183,7 @@ func text(h *model.History) string {
 func (r *randomHistory) scale(t *testing.T) *model.History {
 	h := r.h
 	h.Ops, h.Taints = slices.Clone(h.Ops), slices.Clone(h.Taints)
-	leases := []uint32{1, 1 + r.rng.Uint32N(1e6), history.MillisMax / 4}[r.rng.IntN(3)]
+	leases := []uint32{1, 1 + r.rng.Uint32N(1e6), history.MillisMax / 8}[r.rng.IntN(3)]
 	unit := int64(1 << 57)
 	if h.Header.DriftPPM < history.DriftPPMMax {
 		h.Header.DriftPPM = []uint32{0, 200, r.rng.Uint32N(1e6), 999_999}[r.rng.IntN(4)]
@@ -177,6 +198,8 @@ func (r *randomHistory) scale(t *testing.T) *model.History {
 			s.Seq, s.At = s.Seq+positions, s.At*unit+first
 		}
 		op.Lease *= leases
+		op.Validity *= leases
+		op.WriteDelay *= unit
 		if op.Token > 0 {
 			op.Token += tokens
 		}
@@ -285,6 +308,12 @@ func (r *randomHistory) returnOne() {
 	op.Return = r.stamp()
 	if op.Kind == model.Acquire && op.Token != 0 {
 		r.granted = append(r.granted, i)
+		if r.oneIn(2) {
+			op.WriteDelay = r.rng.Int64N(1 + op.Return.At - op.Call.At)
+		}
+		if r.oneIn(3) {
+			op.Validity = uint32(1 + r.rng.IntN(8))
+		}
 	}
 }
 

@@ -69,6 +69,24 @@ func TestLeases(t *testing.T) {
 		"a lease may last longer")
 }
 
+func TestLeaseCountsFromTheWrite(t *testing.T) {
+	late := granted(1, 3)
+	late.WriteDelay = 1
+	require.False(t, linearizable(late, second))
+	require.True(t, linearizable(late, acquire(model.Busy), second))
+}
+
+func TestReportedValidityCounts(t *testing.T) {
+	overstated := granted(1, 3)
+	overstated.Validity = 4
+	require.False(t, linearizable(overstated, second))
+	require.True(t, linearizable(overstated, release(1, model.Indeterminate), second))
+
+	understated := granted(1, 4)
+	understated.Validity = 3
+	require.False(t, linearizable(understated, second), "the lease still counts")
+}
+
 func TestOnlyTheHolderReleases(t *testing.T) {
 	require.False(t, linearizable(first, release(1, model.Released), release(1, model.Released)))
 	require.False(t, linearizable(granted(1, 1), second, release(1, model.Released)))

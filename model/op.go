@@ -16,6 +16,12 @@ type Op struct {
 	Token    uint64 // fencing token that was granted, or is being released; 0 if unknown
 	Lease    uint32 // acquires only: lease in milliseconds, at least as long as requested; 0 without a token
 	Wait     uint32 // acquires only: requested wait in milliseconds
+
+	// The remaining fields are optional, and apply only to an acquire with a token. A lease cannot begin before its
+	// request is written, so a caller may count it from then (rule terms in client/PROTOCOL.md).
+
+	WriteDelay int64  // nanoseconds from the call until the request was first written
+	Validity   uint32 // how long the client said the grant is valid, in milliseconds from that write on its own clock
 }
 
 // Kind is the type of an operation.

@@ -13,6 +13,7 @@
 //
 //	key printer
 //	acquire c3 printer 5@1000 9@2000 wait 100 granted 7 lease 3000
+//	acquire c3 printer 5@1000 9@2000 wait 100 granted 7 lease 3000 written 400 valid 2999
 //	acquire c3 printer 5@1000 9@2000 wait 100 timed-out
 //	acquire c3 printer 5@1000 9@2000 wait 100 indeterminate
 //	acquire c3 printer 5@1000 9@2000 wait 100 indeterminate 7 lease 3000
@@ -27,6 +28,9 @@
 //     the keys.
 //   - The stamp 5@1000 means position 5, at 1,000 ns. The first stamp is the call and the second is the return.
 //   - Waits and leases are in milliseconds.
+//   - "written" is the time from the call until the request was first written, in nanoseconds. Without it, a lease
+//     counts from the call. "valid" is how long the client said that the grant is valid, in milliseconds from that
+//     write. Both are optional.
 //   - An acquire's outcome is granted, timed-out, busy, not-sent or indeterminate. A release's outcome is released,
 //     not-found, not-sent or indeterminate.
 //   - "tries" is the number of times the request was at least partly written. It is 0 for not-sent, and 2 or more if

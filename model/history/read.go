@@ -138,7 +138,7 @@ func (r *reader) readCall(p *parser) (op model.Op) {
 	return op
 }
 
-// readAcquire reads the rest of an acquire: "wait 100 busy", or "wait 100 granted 7 lease 3000".
+// readAcquire reads the rest of an acquire: "wait 100 busy", or "wait 100 granted 7 lease 3000 written 50 valid 2999".
 func readAcquire(p *parser, op *model.Op) {
 	op.Kind = model.Acquire
 	op.Wait = uint32(p.named("wait", 32))
@@ -146,6 +146,12 @@ func readAcquire(p *parser, op *model.Op) {
 	if p.rest != "" {
 		op.Token = p.unsigned("token", 64)
 		op.Lease = uint32(p.named("lease", 32))
+	}
+	if p.accept("written") {
+		op.WriteDelay = int64(p.unsigned("written", 63))
+	}
+	if p.accept("valid") {
+		op.Validity = uint32(p.unsigned("valid", 32))
 	}
 }
 

@@ -15,8 +15,8 @@ const (
 	DriftPPMMax = 1_000_000 // at this drift, a lease may expire immediately
 	AtMax       = 1 << 62   // maximum absolute value of Stamp.At; the year 2116 in Unix time
 	SeqMax      = 1<<36 - 1 // maximum Stamp.Seq; the minimum is 0
-	MillisMax   = 1<<31 - 1 // maximum Op.Wait and Op.Lease
-	opsMax      = 1 << 26   // maximum number of operations, which occupy 4 GiB at this limit
+	MillisMax   = 1<<31 - 1 // maximum Op.Wait, Op.Lease and Op.Validity
+	opsMax      = 1 << 26   // maximum number of operations, which occupy 5 GiB at this limit
 	keyBytesMax = 200       // maximum key length
 )
 
@@ -111,6 +111,8 @@ func validateOp(op *model.Op) error {
 			op.Call.At, op.Return.At, int64(AtMax))
 	case !canEndAs(op.Kind, op.Outcome):
 		return fmt.Errorf("%v cannot have outcome %v", op.Kind, op.Outcome)
+	case (op.WriteDelay != 0 || op.Validity != 0) && (op.Kind != model.Acquire || op.Token == 0):
+		return errors.New("written and valid apply only to an acquire with a token")
 	case op.Kind == model.Acquire:
 		return validateAcquire(op)
 	}
@@ -137,6 +139,10 @@ func validateAcquire(op *model.Op) error {
 		return errors.New("tries and lane are valid only for a release")
 	case op.Wait > MillisMax || op.Lease > MillisMax:
 		return fmt.Errorf("wait is %d ms and lease is %d ms, want at most %d", op.Wait, op.Lease, MillisMax)
+	case op.Validity > MillisMax:
+		return fmt.Errorf("valid for %d ms, want at most %d", op.Validity, MillisMax)
+	case op.WriteDelay < 0 || uint64(op.WriteDelay) > uint64(op.Return.At-op.Call.At): // The difference can be 1<<63.
+		return fmt.Errorf("written %d ns after the call, want a time between the call and the return", op.WriteDelay)
 	case hasGrant && op.Token == 0:
 		return fmt.Errorf("%v without a token", op.Outcome)
 	case hasGrant && op.Lease == 0:

@@ -42,7 +42,19 @@ func formatOp(h *model.History, op *model.Op) string {
 	case op.Kind == model.Release:
 		return fmt.Sprintf("%s token %d tries %d %v", start, op.Token, op.Attempts, op.Outcome)
 	case op.Token != 0:
-		return fmt.Sprintf("%s wait %d %v %d lease %d", start, op.Wait, op.Outcome, op.Token, op.Lease)
+		return fmt.Sprintf("%s wait %d %v %s", start, op.Wait, op.Outcome, formatGrant(op))
 	}
 	return fmt.Sprintf("%s wait %d %v", start, op.Wait, op.Outcome)
+}
+
+// formatGrant formats the token and lease of an acquire, followed by any optional fields.
+func formatGrant(op *model.Op) string {
+	text := fmt.Sprintf("%d lease %d", op.Token, op.Lease)
+	if op.WriteDelay != 0 {
+		text += fmt.Sprint(" written ", op.WriteDelay)
+	}
+	if op.Validity != 0 {
+		text += fmt.Sprint(" valid ", op.Validity)
+	}
+	return text
 }

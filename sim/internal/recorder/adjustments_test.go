@@ -25,6 +25,11 @@ var words = map[string][]trace.Event{
 	},
 	"acquire-with-deadline": {{Kind: trace.AcquireCalled, Wait: 60_000, Lease: 60_000, Deadline: trace.Second}},
 
+	"call":           {{Kind: trace.AcquireCalled, Wait: 60_000, Lease: 60_000}},
+	"request":        {{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Lease: 60_000}},
+	"request-unsent": {{Kind: trace.FrameUnsent, Frame: wire.OpAcquire}},
+	"new-request":    {{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Lease: 60_000, Owner: trace.Owner{N: 1}}},
+
 	"release": {{Kind: trace.ReleaseCalled, Token: 7}},
 	"write":   {{Kind: trace.FrameWritten, Frame: wire.OpRelease, Token: 7}},
 	"unsent":  {{Kind: trace.FrameUnsent, Frame: wire.OpRelease, Token: 7}},
@@ -44,6 +49,8 @@ var words = map[string][]trace.Event{
 	"granted":       {{Kind: trace.OutcomeReached, Outcome: trace.Granted, Token: 7, Lease: 60_000}},
 	"granted-1s":    {{Kind: trace.OutcomeReached, Outcome: trace.Granted, Token: 7, Lease: 1000}},
 	"granted-1h":    {{Kind: trace.OutcomeReached, Outcome: trace.Granted, Token: 7, Lease: 3_600_000}},
+	"valid-59s":     {{Kind: trace.OutcomeReached, Outcome: trace.Granted, Token: 7, Deadline: 59 * trace.Second}},
+	"valid-1h":      {{Kind: trace.OutcomeReached, Outcome: trace.Granted, Token: 7, Deadline: 3600 * trace.Second}},
 	"expired":       {{Kind: trace.OutcomeReached, Outcome: trace.Expired}},
 	"released":      {{Kind: trace.OutcomeReached, Outcome: trace.Released}},
 	"not-found":     {{Kind: trace.OutcomeReached, Outcome: trace.NotFound}},
@@ -101,6 +108,24 @@ func TestAdjustments(t *testing.T) {
 			"acquire A granted-1s ... rival": passes,
 			"acquire A granted-1s rival":     checker.Overlap,
 			"acquire A granted-1h ... rival": checker.Overlap,
+		},
+		"the write time": {
+			"call ... request A granted ... rival":                    passes,
+			"call request ... request A granted rival":                passes,
+			"call request ... new-request A granted rival":            passes,
+			"call ... request A granted rival":                        checker.Overlap,
+			"call request request-unsent ... request A granted rival": checker.Overlap,
+			"call ... request indeterminate A rival":                  checker.Overlap,
+		},
+		"the reported validity": {
+			"acquire A valid-59s ... rival":                        passes,
+			"acquire A ... valid-59s rival":                        passes, // held up before it returns
+			"clock-back acquire ... A valid-59s rival":             passes, // its clock stood still
+			"acquire A valid-1h release write indeterminate rival": passes,
+			"acquire A valid-1h ... rival":                         checker.Overlap,
+			"acquire ... A valid-59s rival":                        checker.Overlap,
+			"clock-back ... acquire ... A valid-59s rival":         checker.Overlap,
+			"acquire A valid-1h ... release write N not-found":     checker.NotFoundWhileHeld,
 		},
 		"a late grant": {
 			"acquire indeterminate A write A R rival":  passes,
