@@ -97,6 +97,8 @@ const (
 	ReplyRead // reply-read
 	// A client process reads from its socket while one of its threads is preempted during a send. Sets Conn.
 	ReadWhilePreempted // read-while-preempted
+	// The thread of a client process that reads its calls blocks in a send, and cannot see a cancellation. Sets Conn.
+	InputBlocked // input-blocked
 	// A connection ends or a dial fails. Sets Conn and Failed.
 	ConnEnded // conn-ended
 	// The client's timer fires.

@@ -16,7 +16,7 @@ func (k Kind) OfCaller() bool {
 func (k Kind) OfClient() bool {
 	switch k {
 	case DialStarted, FrameWritten, WriteStarted, ConnClosed, ConnOpened, FrameSent, FrameUnsent, WriteEnded,
-		BytesReceived, ReplyRead, ReadWhilePreempted, ConnEnded, TimerFired, StepEnded:
+		BytesReceived, ReplyRead, ReadWhilePreempted, InputBlocked, ConnEnded, TimerFired, StepEnded:
 		return true
 	}
 	return k.OfCaller()

@@ -181,6 +181,8 @@ func (e *Event) clientSentence() string {
 		return fmt.Sprintf("%s's write on %s %s after %s", client, conn, verb, sizeText(e.Size))
 	case ReadWhilePreempted:
 		return client + " reads from " + conn + " while one of its threads is still preempted"
+	case InputBlocked:
+		return client + " blocks in a send on " + conn + ", in the thread that reads its calls"
 	case BytesReceived:
 		what := sizeText(len(e.Data))
 		if e.Partial {

@@ -226,6 +226,7 @@ const (
 	Close                        // Conn, Reason: close a connection or abandon a dial, at most once and before Ended
 	Return                       // Op, Outcome, Token, and the optional details: a call returns
 	Read                         // Conn: one thread reads data while another is preempted; see Setup.Reserve
+	Block                        // Conn: the thread that receives calls and cancellations blocks in a send
 
 	// A retry helper, such as client.Retry, makes several attempts for one Acquire input. The trace shows each attempt
 	// as a call of its own. If the helper gives up between attempts, its Return must be Busy or NotSent.

@@ -266,6 +266,9 @@ func (cs *clients) perform(c int, e *adapter.Effect) {
 		// simulator has already delivered the bytes, so it only needs to record the read in the trace.
 		cs.begin(trace.ReadWhilePreempted, c).Conn = e.Conn
 		cs.emit()
+	case adapter.Block:
+		cs.begin(trace.InputBlocked, c).Conn = e.Conn
+		cs.emit()
 	default:
 		breach("the client returns an unknown effect")
 	}

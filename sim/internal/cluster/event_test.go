@@ -27,7 +27,7 @@ func TestEveryKindHappens(t *testing.T) {
 
 	// These kinds require a faulty client (the first two), a client without Close, or a run that is cut short.
 	rare := []trace.Kind{trace.MalformedRead, trace.AcquireRegranted, trace.ClientStopped, trace.BytesInFlight}
-	rare = append(rare, trace.ClientLogged, trace.ReadWhilePreempted) // The core has no log, and no threads.
+	rare = append(rare, trace.ClientLogged, trace.ReadWhilePreempted, trace.InputBlocked) // no log or threads
 	var missing []trace.Kind
 	defer func() { t.Log("missing:", missing) }()
 

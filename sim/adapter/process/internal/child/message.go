@@ -17,6 +17,7 @@ const (
 	kindSend
 	kindClose
 	kindRead
+	kindBlock
 	kindUsed
 
 	kindAnswer

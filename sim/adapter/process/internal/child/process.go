@@ -42,7 +42,7 @@ type Config struct {
 // Output describes what a process did in one step. It is filled in even if the step failed. The slices are valid until
 // the next step, but each effect's Data remains valid indefinitely.
 type Output struct {
-	Effects []adapter.Effect // dials, writes, closes, and any reads made during a preemption
+	Effects []adapter.Effect // dials, writes and closes, plus any adapter.Read or adapter.Block
 	Lines   []string         // complete stdout lines, without newlines
 	Stderr  string           // everything written to stderr, up to 16 MiB
 }
@@ -167,6 +167,8 @@ func (p *Process) serve(cpuMax time.Duration) error {
 			}
 		case kindRead:
 			p.noteRead(m.conn)
+		case kindBlock:
+			p.effects = append(p.effects, adapter.Effect{Kind: adapter.Block, Conn: m.conn})
 		case kindUsed:
 			p.config.Used(string(m.data))
 		default:

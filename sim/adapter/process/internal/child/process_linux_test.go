@@ -68,6 +68,7 @@ func start(t *testing.T, config Config) (*Process, Output) {
 func describe(out Output) string {
 	names := map[adapter.EffectKind]string{
 		adapter.Dial: "DIAL", adapter.Write: "WRITE", adapter.Close: "CLOSE", adapter.Read: "READ",
+		adapter.Block: "BLOCK",
 	}
 	var parts []string
 	for _, e := range out.Effects {

@@ -90,8 +90,14 @@ static bool is_file(int fd) {
     return fstat(fd, &st) == 0 && S_ISREG(st.st_mode);
 }
 
+static struct thread *stdin_reader;
+
+// reads_stdin reports whether the calling thread was the last to read from stdin.
+bool reads_stdin(void) { return self == stdin_reader; }
+
 // await_input waits until fd is readable or its receive timeout expires. It reports failure as wait_fd does.
 static bool await_input(int fd, int flags) {
+    if (self && fd == STDIN_FILENO) stdin_reader = self;
     if (!self || !may_block(fd, flags)) return true;
     struct sock *s = sock_of(fd);
     if (s) return wait_fd(fd, POLLIN, sock_read_deadline(s));

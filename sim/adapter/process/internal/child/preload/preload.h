@@ -76,6 +76,7 @@ enum kind {
     SEND,      // send data on conn; the host answers with the number of bytes accepted, or -1 if conn is broken
     CLOSE,     // conn was closed; value is an enum closing
     READ,      // the program read from conn while one of its threads was preempted
+    BLOCK,     // the thread that reads stdin is about to block in a send on conn
     USED,      // the program opened or examined a file; data is its path
 
     // From the host. All except ANSWER are events and carry the current time in value.
@@ -189,6 +190,7 @@ bool runtime_is_dotnet(void);
 
 // poll.c
 
+bool reads_stdin(void);
 bool may_block(int fd, int flags);
 bool wait_fd(int fd, short events, int64_t deadline);
 
