@@ -17,7 +17,7 @@
 //   - The client reacted to replies, cancellations and fatal frames, completed its calls, and moved on from broken
 //     nodes.
 //   - Every reply reached its caller, unless the reply raced with another event.
-//   - No undisturbed call failed or was delayed.
+//   - No undisturbed call failed or was delayed, and the client did not flood the server.
 //   - When a grant or write raced with a cancellation, the client reacted in one of the permitted ways.
 //
 // A pass proves nothing about:

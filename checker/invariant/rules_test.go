@@ -19,7 +19,8 @@ import (
 //	  fails match | [sent], dial conn=2, read T conn=2, timed-out
 //	  does not answer its request
 //
-// The verdict is "passes", or "fails" with the violated invariants, earliest first.
+// The verdict is "passes", or "fails" with the violated invariants, earliest first. The examples in limits.txt are
+// bugs that pass; sim/README.md lists their kinds under "What a sweep does not find".
 type example struct{ why, broken, script, message string }
 
 var exampleSyntax = regexp.MustCompile(

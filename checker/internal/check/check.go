@@ -160,8 +160,10 @@ func (v *View) addCircumstances(i rule.Invariant, f *trace.Failure) {
 // failed to reach the leader, or if a call that was waiting for a connection returned too early or too late.
 func (v *View) isAboutDials(i rule.Invariant, f *trace.Failure) bool {
 	switch i {
-	case rule.Recovers, rule.Progress, rule.Paced, rule.Proven, rule.Pacing:
+	case rule.Recovers, rule.Progress, rule.Proven, rule.Pacing:
 		return true
+	case rule.Paced:
+		return f.Event.Kind == trace.DialStarted
 	case rule.Returns, rule.Deadline, rule.Causes:
 		call := v.FindCall(cmp.Or(f.Call, f.Event.Op))
 		return call != nil && call.NeedsRequest()

@@ -17,7 +17,7 @@
 //	shutdown.go   Close ends all calls and connections
 //	orphans.go    a grant that reaches no caller is released
 //	races.go      a grant that races with a cancellation or timeout is released, or its connection is closed
-//	dials.go      dials follow leader hints and back off after errors
+//	dials.go      dials follow leader hints and back off after errors, and traffic is bounded
 //	progress.go   the client keeps dialing and moves on from broken nodes
 //
 // No-harm checks apply to a call only if its reply has arrived or nothing has gone wrong (the call is "undisturbed"):

@@ -9,9 +9,9 @@ import (
 	"ticketing/model/wire03"
 )
 
-// This file checks where and when a client dials. Some of the checks treat a dial as the client's reaction to the last
-// frame it read. That is safe only if the client uses one connection at a time, because a client with a pool may be
-// dialing to replace an unrelated connection.
+// This file checks where and when a client dials, and how much it writes. Some of the checks treat a dial as the
+// client's reaction to the last frame it read. That is safe only if the client uses one connection at a time, because a
+// client with a pool may be dialing to replace an unrelated connection.
 
 // checkAddress reports a dial to an unconfigured address, which the client can only have learned from a leader hint.
 func checkAddress(v *check.View, latest *hint) {
@@ -245,6 +245,17 @@ func (k *pace) observe(v *check.View) {
 		k.checkDial(v)
 	case trace.FrameWritten:
 		checkRetry(v)
+		checkTraffic(v)
+	}
+}
+
+// checkTraffic reports a frame beyond the bound on the client's traffic (rule paced); see [facts.Traffic].
+func checkTraffic(v *check.View) {
+	if t := &v.Traffic; v.Excessive {
+		v.Fail(rule.Paced, facts.RefOfKind(trace.FrameWritten),
+			"the client wrote %d frames in %s beyond the requests that it had to write; its calls, orphans, dials "+
+				"and rejections, and one frame every %s on each connection, do not account for that many",
+			t.Frames, trace.Span(v.Highest-t.Since), trace.Span(facts.FrameInterval))
 	}
 }
 

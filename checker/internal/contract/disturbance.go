@@ -15,7 +15,8 @@ import (
 //   - A caller gives up, through cancellation, a deadline or Close.
 //   - A valid call ends without a result, or a reply arrives after its caller gave up.
 //   - An operation waits, or the client is held up, long enough for a timeout to fire.
-//   - A background release is in flight. The trace does not show when it may time out.
+//   - A background release is in flight. The trace does not show when it may time out. A release that exceeds the
+//     bound on the client's traffic does not count, or a flood of releases would suspend the checks.
 //
 // The contract does not specify how much work the client abandons. It may close one connection, close its whole pool,
 // or reject all calls for a while. We therefore assume that a disturbance affects every call until the client is stable
@@ -32,6 +33,11 @@ type disturbance struct {
 	latest   facts.Moment `state:"neutral: its order is encoded"` // the latest disturbance
 	warning  facts.Moment // the latest disturbance, "notice" or "busy"; any of these may delay new calls
 	external facts.Moment `state:"unused: slack"` // the latest disturbance not caused by the client itself
+
+	// If the latest external disturbance is a fatal frame, fatalOn is its connection and beforeFatal is the previous
+	// external disturbance.
+	fatalOn     trace.ConnID `state:"unused: slack"`
+	beforeFatal facts.Moment `state:"unused: slack"`
 
 	unstable   bool         // the client has not yet recovered from the latest disturbance
 	stableFrom facts.Moment `state:"neutral: its order is encoded"` // when the client last became stable
@@ -67,7 +73,11 @@ func (d *disturbance) hasUnracedReply(v *check.View, call *facts.Call) bool {
 	if conn := v.FindConn(call.Conn); call.AfterFatal || conn == nil || conn.Torn {
 		return false
 	}
-	return v.Precedes(d.external, call.ChangedAt) && !v.IsTimerDue()
+	external := d.external
+	if d.fatalOn == call.Conn { // A frame cannot race with a reply that precedes it on the same connection.
+		external = d.beforeFatal
+	}
+	return v.Precedes(external, call.ChangedAt) && !v.IsTimerDue()
 }
 
 // mayBackOff reports whether part of the client may still be backing off even though calls are succeeding again. For
@@ -100,6 +110,10 @@ func (d *disturbance) update(v *check.View) {
 
 	// When the client closes a connection, the close counts as external only if a timer may have triggered it.
 	if d.fresh && (v.Event.Kind != trace.ConnClosed || v.IsTimerDue()) {
+		d.fatalOn, d.beforeFatal = 0, d.external
+		if v.Event.Kind == trace.ReplyRead && v.IsFatal(v.Event) && !mayTimeOut(v) {
+			d.fatalOn = v.Event.Conn
+		}
 		d.external = v.Now()
 	}
 }
@@ -107,7 +121,7 @@ func (d *disturbance) update(v *check.View) {
 // trackIdleTimeout notes when a timer fires in a client that has had no calls for its shortest timeout.
 func (d *disturbance) trackIdleTimeout(v *check.View) {
 	isCall := v.Event.Kind == trace.AcquireCalled || v.Event.Kind == trace.ReleaseCalled
-	wasIdle := len(v.Calls) == 0 || isCall && len(v.Calls) == 1
+	wasIdle := len(v.Calls) == 0 || len(v.Requests) == 0
 	if v.BeginsStep && v.IsTimerDue() && wasIdle && v.MayHavePassed(d.calledAt, minGiveUpDelay(v)) {
 		d.idleAt = v.Now()
 	}
@@ -127,7 +141,7 @@ func (d *disturbance) record(v *check.View) {
 	case e.Kind == trace.ReplyRead && v.Request != nil && (d.unstable || !d.served):
 		d.recordReply(v)
 	case e.Kind == trace.DialStarted, e.Kind == trace.ConnClosed, e.Kind == trace.FrameWritten && e.LeaderCheck:
-		d.ready = false
+		d.ready = d.ready && v.Excessive
 	case e.Kind == trace.StepEnded && !d.ready && d.served && isReady(v):
 		d.ready, d.readyFrom = true, v.Now()
 	}
@@ -172,7 +186,7 @@ func isDisturbance(v *check.View) bool {
 			return false
 		}
 		req := v.Request
-		return v.IsFatal(e) || req != nil && (!facts.IsResult(e.Frame) || req.Abandoned && !req.IsLeaderCheck())
+		return v.IsFatal(e) || req != nil && (!facts.IsResult(e.Frame) || isBackgroundWork(req))
 	case trace.ConnEnded:
 		return conn != nil && !conn.Down
 	case trace.ConnClosed: // Closing an idle, established connection is harmless.
@@ -245,10 +259,12 @@ func mayTimeOut(v *check.View) bool {
 	return false
 }
 
-// isBackgroundRelease reports whether req releases a grant with no caller waiting for the result.
-func isBackgroundRelease(req *facts.Request) bool {
-	return req.Release && req.Abandoned && !req.IsLeaderCheck()
+// isBackgroundWork reports whether req acquires or releases a lock with no caller waiting for the result.
+func isBackgroundWork(req *facts.Request) bool {
+	return req.Abandoned && !req.IsLeaderCheck() && !req.Excessive
 }
+
+func isBackgroundRelease(req *facts.Request) bool { return req.Release && isBackgroundWork(req) }
 
 // isReady reports whether the client can write a request without waiting for a connection. A pooled client may pick any
 // of its connections, so the pool must be at its peak size, with every handshake complete and no leader check in

@@ -18,7 +18,10 @@ import (
 // the report cites the rule for that reply instead.
 func checkFailure(v *check.View, d *disturbance) {
 	call := v.Call
-	if !d.isUndisturbed(v, call) && !d.hasUnracedReply(v, call) || v.IsShared(call) || refusesInvalidCall(v) {
+	if !d.isUndisturbed(v, call) && !d.hasUnracedReply(v, call) || refusesInvalidCall(v) {
+		return
+	}
+	if v.IsShared(call) && mayRefuse(v, d) { // The request and its reply may belong to another release.
 		return
 	}
 	switch {
@@ -32,7 +35,7 @@ func checkFailure(v *check.View, d *disturbance) {
 	case call.Stage != facts.Queued:
 		v.Fail(rule.JustifiedFailure, facts.RefOfKind(trace.FrameWritten), "its connection is up, and %s",
 			nothingWrong(v))
-	case d.hasFoundReady(v, call) && !mayBeFull(v) && !d.mayBackOff(v) && !d.mayBeClosingIdle(v, call):
+	case !mayRefuse(v, d):
 		v.Fail(rule.JustifiedFailure, call.Called, "%s, but the client is connected and %s, and %s",
 			subjectText(v, call), capacityText(v, len(v.Calls)-1), nothingWrong(v))
 	}
@@ -52,8 +55,8 @@ func reactsToInputOn(v *check.View, conn trace.ConnID) bool {
 }
 
 // mayBeFull reports whether the client may have rejected the current call because it was at capacity. A client can take
-// a moment to free a slot after a reply arrives, so mayBeFull also returns true if any reply arrived at about the time
-// of the call.
+// a moment to free a slot after a reply arrives. If a reply arrived at about the time of the call, we therefore assume
+// that the client's peak number of calls still occupied their slots.
 func mayBeFull(v *check.View) bool {
 	load := len(v.Calls)
 	for i := range v.Requests {
@@ -62,7 +65,15 @@ func mayBeFull(v *check.View) bool {
 		}
 	}
 	justAnswered := func(conn *facts.Conn) bool { return !v.Precedes(conn.HeardAt, v.Call.Start) }
-	return load > v.Traits.Capacity || facts.First(v.Conns, justAnswered) != nil
+	if v.HasSlack() && facts.First(v.Conns, justAnswered) != nil {
+		load += v.MostCalls
+	}
+	return load > v.Traits.Capacity
+}
+
+// mayRefuse reports whether the client may refuse the current call without writing its request.
+func mayRefuse(v *check.View, d *disturbance) bool {
+	return !d.hasFoundReady(v, v.Call) || mayBeFull(v) || d.mayBackOff(v) || d.mayBeClosingIdle(v, v.Call)
 }
 
 // subjectText describes which lock a rejected call requested. Knowing the lock helps with debugging, because an earlier

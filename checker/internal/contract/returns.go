@@ -49,41 +49,56 @@ func countReturn(v *check.View) {
 }
 
 // checkCallsReact reports calls that remain open after a reply, cancellation or lost connection should have ended them.
-// It does nothing after Close is called, because the client may then stop reading. checkShutDown covers that period.
 func checkCallsReact(v *check.View) {
-	if v.Shutdown.Called {
-		return
-	}
 	for i := range v.Calls {
 		call := &v.Calls[i]
 		settled := call.Stage == facts.Answered || !call.Release && (call.Cancelled || call.Lost)
-		if settled && !call.Tainted && v.HasReacted(call.ChangedAt) {
+		if settled && !call.Tainted {
 			checkCallReacts(v, call)
 		}
 	}
 }
 
 func checkCallReacts(v *check.View, call *facts.Call) {
-	omit := func(i rule.Invariant, cause *trace.Event) {
-		note := "the " + v.CallText(call) + " should have returned immediately" + slackText(v)
+	omit := func(i rule.Invariant, cause *trace.Event, details string) {
+		note := "the " + v.CallText(call) + " should have returned immediately" + slackText(v) + details
 		v.OmitAll(i, doubtRules(call), cause, call.Called, note)
 	}
+	// A client may stop reading once Close is called. checkShutDown covers that period.
+	hasRead := v.HasReacted(call.ChangedAt) && !v.Shutdown.Called
+
 	switch conn := v.FindConn(call.Conn); {
-	case call.Stage == facts.Answered && !call.Lost && !call.AfterFatal && conn.IsUsable():
-		// If several releases share the grant, this reply may belong to one of the others.
-		if !v.IsShared(call) {
+	case hasRead && call.Stage == facts.Answered && !call.Lost && !call.AfterFatal && conn.IsUsable():
+		// If several releases share the grant, this reply may belong to one of the others. An idle client, however,
+		// has no other reply to wait for.
+		if !v.IsShared(call) || isIdle(v) {
 			failUnusedReply(v, call)
 		}
 	case call.Release: // A release may be resent, and may continue after cancellation.
-	case call.Lost && conn == nil:
-		if v.HasReacted(v.EndedAt) {
-			omit(rule.EndsSent, v.EventOf(&call.Ended))
-		}
-	case call.Cancelled && (conn == nil || !conn.Writing): // A call may wait for a pending write's result.
-		if v.HasReacted(call.CancelledAt) {
-			omit(rule.Cancel, v.EventOf(&call.Cancel))
-		}
+	case hasRead && call.Lost && conn == nil && v.HasReacted(v.EndedAt):
+		omit(rule.EndsSent, v.EventOf(&call.Ended), "")
+	case call.Cancelled && (!v.HasSlack() || v.HasPassed(call.CancelledAt, 0)) && !v.IsHeldUp(call):
+		omit(rule.Cancel, v.EventOf(&call.Cancel), blockedText(v, call.CancelledAt))
 	}
+}
+
+// isIdle reports whether the client awaits no reply, and has had time to write any request that it still holds.
+func isIdle(v *check.View) bool {
+	justHeard := func(conn *facts.Conn) bool { return !v.HasReacted(conn.HeardAt) }
+	justWrote := v.IsBlocked() || !v.HasReacted(v.WroteAt)
+	return len(v.Requests) == 0 && isReady(v) && !justWrote && facts.First(v.Conns, justHeard) == nil
+}
+
+// blockedText returns a note suffix for a call that should have returned at the given moment. It names an operation
+// that has blocked the client since then, but that does not hold up this call.
+func blockedText(v *check.View, due facts.Moment) string {
+	if conn := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.Writing }); conn != nil && v.HasSlack() {
+		return "; the write on " + facts.ConnText(conn.ID) + " is blocked, but does not carry the call's request"
+	}
+	if conn := v.ClosingAfter(due.Reading); conn != 0 {
+		return "; closing " + facts.ConnText(conn) + " blocked, but the call does not use that connection"
+	}
+	return ""
 }
 
 // failUnusedReply reports a call that did not return after its reply arrived. We cannot tell why, so the message lists
@@ -125,21 +140,14 @@ func checkCallsEnd(v *check.View) {
 		limit := 2*(call.Wait+trace.Second) + 4*v.Traits.LongestTimeout
 		switch {
 		case call.Tainted:
-		case v.HasPassed(call.Deadline, 0) && !mayWaitForTransport(v, call) && (!v.HasSlack() || !v.IsBlocked()):
+		case v.HasPassed(call.Deadline, 0) && !v.IsHeldUp(call):
 			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called,
-				"the call did not return by its caller's deadline")
+				"the call did not return by its caller's deadline%s", blockedText(v, call.Deadline))
 		case v.Event.Kind == trace.RunEnded:
 			v.FailFor(call, rule.Returns, call.Called, "the %s never returns", v.CallText(call))
-		case v.HasPassed(call.Start, limit) && !mayWaitForTransport(v, call):
+		case v.HasPassed(call.Start, limit) && !v.IsHeldUp(call):
 			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called, "the call did not return within %s, which is "+
 				"2 × (its wait + 1 s) + 4 × the client's longest timeout", trace.Span(limit))
 		}
 	}
-}
-
-// mayWaitForTransport reports whether call may be waiting for a pending write on a connection the client already
-// closed. The client cannot know whether the request was sent until the write returns, which can take a while.
-func mayWaitForTransport(v *check.View, call *facts.Call) bool {
-	closing := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.Down && conn.Writing })
-	return closing != nil || v.HasSlack() && !v.HasReacted(facts.Later(v.WroteAt, call.ChangedAt))
 }

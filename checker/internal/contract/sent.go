@@ -131,7 +131,7 @@ func checkNoResend(v *check.View) {
 // unwritten verifies that the client never sends a request after reporting it as not sent.
 //
 // Calls that return an unknown outcome or the result of a stray reply are exempt. Their requests may already be
-// buffered and can still go out later.
+// buffered and can still go out later. If the call was cancelled, this applies only to the connections that it knew.
 type unwritten struct {
 	// acquires holds the acquire calls that returned before their requests were written. We don't know their owner IDs
 	// yet, so we identify the calls by key and lease, as the simulator does.
@@ -143,6 +143,10 @@ type unwritten struct {
 type returnedAcquire struct {
 	mayAppear bool // the client is still allowed to write the request
 	cancelled bool `state:"report"`
+
+	// leftAt is when a cancelled call last returned without a claim. Its request may be in the buffer of a connection
+	// that was dialed by then, but must not move to a later one.
+	leftAt facts.Moment `state:"unused: guests"`
 }
 
 type withdrawal struct {
@@ -173,7 +177,11 @@ func (k *unwritten) recordReturn(v *check.View) {
 	case !call.Release && call.Stage == facts.Queued && (!call.Sent || call.Tainted):
 		tag := facts.MatchKey{Key: call.Key, ID: uint64(facts.CeilSeconds(call.Lease))}
 		a := k.acquires.Add(tag)
-		a.mayAppear = a.mayAppear || call.Tainted || v.Event.Outcome.InDoubt() || hasResult(v)
+		inDoubt := v.Event.Outcome.InDoubt()
+		if inDoubt && call.Cancelled && v.HasSlack() {
+			a.leftAt, inDoubt = v.Now(), false
+		}
+		a.mayAppear = a.mayAppear || call.Tainted || inDoubt || hasResult(v)
 		a.cancelled = call.Cancelled
 	case call.Stage == facts.Writing && claimsNotSent(v) && !call.Tainted && !call.Repeated && !v.IsShared(call):
 		k.withdrawn = append(k.withdrawn, withdrawal{call.MatchKey, call.Cancelled})
@@ -188,7 +196,13 @@ func (k *unwritten) checkAcquireWithoutCall(v *check.View) {
 	case owner.Sent: // Already reported by checkNoResend.
 	case returned == nil:
 		failUnknownAcquire(v)
-	case !returned.mayAppear:
+	case returned.mayAppear:
+	case returned.leftAt.Step != 0:
+		if v.Conn != nil && v.Precedes(returned.leftAt, v.Conn.DialedAt) {
+			v.Fail(rule.Cancel, facts.RefOfKind(trace.CancelCalled),
+				"its call was cancelled and returned before this connection was dialed")
+		}
+	default:
 		k.withdrawn = append(k.withdrawn, withdrawal{facts.MatchKeyOf(e), returned.cancelled})
 	}
 }

@@ -32,7 +32,7 @@ func checkShutDown(v *check.View) {
 		case !call.Release && isAfterClose(v, call):
 			omitReaction(v, rule.Closes, v.EventOf(&call.Called), v.Shutdown.Call,
 				"the client is closed but did not reject the call immediately")
-		case isShutDown(v) && !mayWaitForTransport(v, call):
+		case isShutDown(v) && !v.IsHeldUp(call):
 			failShutDown(v, call.Called, "the "+v.CallText(call)+" is still pending")
 		}
 	}
@@ -56,8 +56,8 @@ func failShutDown(v *check.View, left facts.EventRef, what string) {
 	v.Omit(rule.Closes, v.EventOf(&v.Shutdown.Call), left, "Close has returned, but %s", what)
 }
 
-// checkCloseEnds requires Close to return within twice the client's longest timeout, not counting time spent waiting
-// for the transport to tear down connections.
+// checkCloseEnds requires Close to return within twice the client's longest timeout, not counting time during which
+// the client is blocked. Close may then still wait for the transport to tear down its connections.
 func checkCloseEnds(v *check.View) {
 	s := &v.Shutdown
 	if !s.Called || s.Returned {
@@ -65,7 +65,7 @@ func checkCloseEnds(v *check.View) {
 	}
 	limit := 2 * v.Traits.LongestTimeout
 	ending := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.Down }) != nil
-	if !ending && v.HasPassed(facts.Later(s.CalledAt, v.EndedAt), limit) {
+	if !ending && v.HasReacted(v.EndedAt) && v.HasPassed(s.CalledAt, limit+v.BlockedSince(s.CalledAt)) {
 		v.Omit(rule.Closes, v.EventOf(&s.Call), s.Call,
 			"Close did not return within %s, twice the client's longest timeout", trace.Span(limit))
 	}

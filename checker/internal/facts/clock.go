@@ -77,6 +77,9 @@ func (c *Client) advance(reading trace.Time) (slept trace.Time) {
 		return 0
 	}
 	slept = c.sleptUntil(reading)
+	if c.HasSlack() && c.IsBlocked() {
+		c.recordHeldUp(slept)
+	}
 	wasClosing := c.IsClosing()
 	c.Highest = reading
 	c.Running += slept

@@ -65,6 +65,7 @@ type Client struct {
 	Shutdown Shutdown
 
 	HighestToken uint64 // the highest token delivered for a caller
+	MostCalls    int    `state:"unused: slack"` // peak number of concurrent calls
 	MostConns    int    // peak number of concurrently usable connections
 	FirstDialAt  Moment `state:"unused: slack"` // when the client first dialed
 	EndedAt      Moment // when a connection last ended, or was last blocked in its Close
@@ -72,8 +73,13 @@ type Client struct {
 	WroteAt      Moment `state:"unused: slack"` // when a write last ended, or a connection's Close was last blocked
 
 	// ClosingSince is when the first of the pending Close calls on the client's connections began to block.
-	ClosingSince Moment     `state:"unused: guests"`
-	closingUntil trace.Time `state:"unused: guests"` // the clock reading at which the last of them returns
+	ClosingSince Moment         `state:"unused: guests"`
+	closes       []blockedClose `state:"unused: guests"`
+
+	lastDialed  trace.ConnID `state:"unused: slack"`
+	blocksInput bool         `state:"unused: drivers"` // see trace.InputBlocked
+
+	Traffic Traffic `state:"unused: dozens of frames"`
 
 	owners    Table[Owner]     // every owner ID the client has written
 	grants    Table[Grant]     // every grant the client may know about, by key and token
@@ -94,6 +100,9 @@ type Client struct {
 	Call    *Call    `state:"scratch"`
 	Conn    *Conn    `state:"scratch"`
 	Request *Request `state:"scratch"` // the request being answered, or whose write just ended
+
+	// Excessive is true if the current event writes a frame beyond the bound on the client's [Traffic].
+	Excessive bool `state:"scratch"`
 }
 
 // Health tracks how long the leader has been reachable, regardless of the state of other nodes.
@@ -179,6 +188,9 @@ type Call struct {
 	Repeated   bool // Release was called more than once for this grant
 	Tainted    bool
 
+	lastDialed trace.ConnID `state:"unused: slack"` // the latest connection dialed before the call began
+	heldUpAt   Moment       `state:"unused: slack"` // when the call may last have waited for the transport
+
 	overlaps bool // this release ran concurrently with another release of the same grant
 
 	// These fields describe the reply to the latest request, if one was delivered.
@@ -244,6 +256,8 @@ type Conn struct {
 	WriteAt  Moment // when the latest write began
 	HeardAt  Moment // when the node last answered a request or a leader check
 
+	paidUntil trace.Time `state:"unused: dozens of frames"` // the clock reading up to which time has paid; see Traffic
+
 	Dial     EventRef `state:"report"`
 	Write    EventRef `state:"derived: the write"` // the start of the latest write
 	MidFrame bool     `state:"report"`             // the latest write ends partway through a frame
@@ -280,6 +294,7 @@ type Request struct {
 	WrittenAt Moment
 	Sent      bool
 	Abandoned bool     // no call is waiting for the reply: the callers returned, or there never were any
+	Excessive bool     `state:"unused: dozens of frames"` // see Client.Excessive
 	Frame     EventRef `state:"report"`
 
 	wireID uint64 `state:"unused: wire 0.4"`
@@ -355,17 +370,11 @@ func (c *Client) IsInFlight(match MatchKey) bool {
 	}) != nil
 }
 
-// IsChecking reports whether a leader check is in flight on conn.
+// IsChecking reports whether a leader check is in flight on conn. It ignores excessive checks, which excuse nothing.
 func (c *Client) IsChecking(conn *Conn) bool {
-	return First(c.Requests, func(req *Request) bool { return req.IsLeaderCheck() && req.Conn == conn.ID }) != nil
-}
-
-// IsClosing reports whether the client is blocked in a connection's Close; see fault.BlockedClose.
-func (c *Client) IsClosing() bool { return c.Highest < c.closingUntil }
-
-// IsBlocked reports whether a write or a Close is pending on any connection, including connections that are down.
-func (c *Client) IsBlocked() bool {
-	return c.IsClosing() || First(c.Conns, func(conn *Conn) bool { return conn.Writing }) != nil
+	return First(c.Requests, func(req *Request) bool {
+		return req.IsLeaderCheck() && req.Conn == conn.ID && !req.Excessive
+	}) != nil
 }
 
 // OwnerOf returns the record for an owner ID and reports whether the client ever wrote that ID.

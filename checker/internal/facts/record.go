@@ -29,7 +29,7 @@ func (c *Client) Begin(e *trace.Event) (timePassed bool) {
 
 	c.BeginsStep = !c.inStep
 	c.inStep = e.Kind != trace.StepEnded && e.Kind != trace.ClockJumped // A jump happens between two steps.
-	c.Call, c.Conn, c.Request = nil, nil, nil
+	c.Call, c.Conn, c.Request, c.Excessive = nil, nil, nil, false
 	if e.Op != 0 && e.Kind != trace.AcquireCalled && e.Kind != trace.ReleaseCalled {
 		c.Call = c.FindCall(e.Op)
 	}
@@ -38,6 +38,8 @@ func (c *Client) Begin(e *trace.Event) (timePassed bool) {
 	}
 
 	switch e.Kind {
+	case trace.FrameWritten:
+		c.Excessive = c.Conn != nil && c.meterFrame(e)
 	case trace.ReplyRead:
 		if c.Conn != nil && c.Conn.Down {
 			c.Conn = nil // Ignore frames that arrive after the client closed the connection.
@@ -122,6 +124,7 @@ func (c *Client) recordForgery(e *trace.Event) {
 
 // Record updates the facts with e, the event last passed to Begin.
 func (c *Client) Record(e *trace.Event) {
+	c.recordPayment(e)
 	switch e.Kind {
 	case trace.StepEnded:
 		c.Step++
@@ -151,14 +154,6 @@ func (c *Client) Record(e *trace.Event) {
 			c.recordOnConn(e, c.Conn)
 		}
 	}
-}
-
-// recordBlockedClose records that the client's Close of a connection blocks for e.Pause.
-func (c *Client) recordBlockedClose(e *trace.Event) {
-	if !c.IsClosing() {
-		c.ClosingSince = c.Now()
-	}
-	c.closingUntil = max(c.closingUntil, c.Highest+e.Pause)
 }
 
 // recordOnConn records an event that occurred on conn.
@@ -205,6 +200,8 @@ func (c *Client) recordOnConn(e *trace.Event, conn *Conn) {
 				call.ReadEarly = true
 			}
 		}
+	case trace.InputBlocked:
+		c.blocksInput = true
 	case trace.ConnClosed:
 		c.recordDown(e, conn)
 	case trace.ConnEnded:
@@ -237,7 +234,9 @@ func (c *Client) recordCall(e *trace.Event) {
 		MatchKey: MatchKey{Key: int32(e.Key)}, Op: e.Op,
 		Wait: Millis(e.Wait), Lease: Millis(e.Lease), Recovery: e.Recovery, Promised: e.Promised,
 		Start: c.Now(), ChangedAt: c.Now(), Deadline: Never, ReplyDue: Never, Called: RefTo(e),
+		lastDialed: c.lastDialed,
 	})
+	c.MostCalls = max(c.MostCalls, len(c.Calls))
 
 	call := &c.Calls[i]
 	if e.Kind == trace.ReleaseCalled {
@@ -329,7 +328,10 @@ func (c *Client) recordDial(e *trace.Event) {
 	if First(c.Conns, (*Conn).SawFatal) == nil {
 		c.words = c.words[:0]
 	}
-	c.Conns = append(c.Conns, Conn{ID: e.Conn, Node: e.Node, DialedAt: c.timerStart(), Dial: RefTo(e)})
+	c.Conns = append(c.Conns, Conn{
+		ID: e.Conn, Node: e.Node, DialedAt: c.timerStart(), Dial: RefTo(e), paidUntil: c.Highest,
+	})
+	c.lastDialed = e.Conn
 	if c.MostConns == 0 {
 		c.FirstDialAt = c.Now()
 	}
@@ -350,7 +352,7 @@ func (c *Client) UsableConns() (count int) {
 func (c *Client) recordRequest(e *trace.Event, conn *Conn) {
 	c.Requests = append(c.Requests, Request{
 		MatchKey: MatchKeyOf(e), Conn: conn.ID, Wait: Millis(e.Wait), Lease: Millis(e.Lease), WrittenAt: c.timerStart(),
-		Abandoned: true, Frame: RefTo(e), wireID: e.ID,
+		Abandoned: true, Excessive: c.Excessive, Frame: RefTo(e), wireID: e.ID,
 	})
 	req := &c.Requests[len(c.Requests)-1]
 	c.recordUnmatchedClaimed(req)

@@ -18,6 +18,7 @@ func (c *Client) CopyFrom(src *Client) {
 	c.Requests = append(old.Requests[:0], src.Requests...)
 	c.owners = append(old.owners[:0], src.owners...)
 	c.grants = append(old.grants[:0], src.grants...)
+	c.closes = append(old.closes[:0], src.closes...)
 	c.unmatched = append(old.unmatched[:0], src.unmatched...)
 	c.attempts = append(old.attempts[:0], src.attempts...)
 	c.words = append(old.words[:0], src.words...)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model/rule"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/process"
@@ -22,27 +23,32 @@ import (
 
 var findPython = sync.OnceValues(exec.Command("python3", "-c", "import sys; print(sys.executable)").Output)
 
-// drivers holds an adapter for each list of traits. All bugs share it, because Open hashes the whole interpreter.
+// drivers holds an adapter for each command line. All bugs share it, because Open hashes the whole interpreter.
 var drivers = map[string]*adapter.Adapter{}
 
 // runnerWithBug returns a runner of testdata/driver.py, or skips the test. Traits may follow the bug's name. The bug
 // applies to all runs until the next call.
 func runnerWithBug(t *testing.T, bug string) *sim.Runner {
+	bug, traits, _ := strings.Cut(bug, " ")
+	return runnerOf(t, "driver.py "+traits, bug)
+}
+
+// runnerOf is like runnerWithBug, for any script in testdata. Arguments may follow the script's name.
+func runnerOf(t *testing.T, script, bug string) *sim.Runner {
 	python, err := findPython()
 	if err != nil {
 		t.Skip("needs Python:", err)
 	}
-	bug, traits, _ := strings.Cut(bug, " ")
 	t.Setenv("DRIVER_BUG", bug)
-	if drivers[traits] == nil {
-		command := strings.TrimSpace(string(python)) + " -S testdata/driver.py " + traits
-		drivers[traits], err = process.Open(context.Background(), command)
+	if drivers[script] == nil {
+		command := strings.TrimSpace(string(python)) + " -S testdata/" + script
+		drivers[script], err = process.Open(context.Background(), command)
 	}
 	if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)
-	runner := sim.NewRunner(drivers[traits])
+	runner := sim.NewRunner(drivers[script])
 	t.Cleanup(func() { runner.Close() })
 	return runner
 }
@@ -101,6 +107,40 @@ func TestFindsListenerThatOutlivesItsCall(t *testing.T) {
 
 	result = run(t, runnerWithBug(t, "none cancel"), result.Seed, config)
 	require.Empty(t, result.Property, result.Evidence)
+}
+
+// A blocked send excuses the late cancellation of another call only if it blocks the thread that reads the calls.
+func TestBlockedSendExcusesOnlyTheReadingThread(t *testing.T) {
+	config := sim.Config{FailFast: true, Spec: sim.Spec{
+		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 4, Keys: 1, Ops: 32,
+		Faults: "net.zero-window=0.3,caller.cancel=0.5,others=0",
+	}}
+	require.NoError(t, config.Checks.UnmarshalText([]byte("cancel")))
+
+	threaded := runnerOf(t, "blocking.py", "holds-mutex")
+	seedtest.Find(t, 300, "cancels a sent call during a blocked send", func(seed uint64) bool {
+		result := run(t, threaded, seed, config)
+		return result.Property == "cancel" && strings.Contains(result.Evidence[1], "does not carry the call's request")
+	})
+
+	single := runnerOf(t, "blocking.py", "none")
+	seedtest.Find(t, 300, "returns late from a sent call's cancellation", func(seed uint64) (late bool) {
+		sent, cancelledAt := map[trace.OpID]bool{}, map[trace.OpID]trace.Time{}
+		config.Event = func(e *trace.Event) {
+			switch {
+			case e.Kind == trace.FrameSent:
+				sent[e.Op] = true
+			case e.Kind == trace.CancelCalled && sent[e.Op]:
+				cancelledAt[e.Op] = e.At
+			case e.Kind == trace.OutcomeReached:
+				late = late || cancelledAt[e.Op] != 0 && e.At-cancelledAt[e.Op] > 2*trace.DefaultSlack
+				sent[e.Op], cancelledAt[e.Op] = false, 0
+			}
+		}
+		result := run(t, single, seed, config)
+		require.Empty(t, result.Property, "seed %d: %q", seed, result.Evidence)
+		return late
+	})
 }
 
 func TestFindsDurationsThatAreClamped(t *testing.T) {
