@@ -15,6 +15,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/internal/cache"
 )
 
@@ -165,7 +166,7 @@ func load(ctx context.Context, pkg string, code []byte, env []string) (*adapter.
 		New:       func() adapter.Client { return &client{program: p, tuned: pkg == Full} },
 		Traits: func(tuning any) trace.Traits {
 			if pkg == Full {
-				return withPauses(withCoreLimits(p.traits, tuning))
+				return withPauses(core.Traits(tuning))
 			}
 			return withPauses(p.traits)
 		},

@@ -1,11 +1,6 @@
 package wasm
 
-import (
-	"reflect"
-
-	"ticketing/model/trace"
-	"ticketing/sim/adapter/core"
-)
+import "reflect"
 
 // Full names the guest that runs this module's whole client. Unlike other guests, it takes its timeouts and table sizes
 // from the scenario.
@@ -20,10 +15,3 @@ var (
 	fullPackage  = reflect.TypeFor[client]().PkgPath() + "/full"
 	guestPackage = reflect.TypeFor[client]().PkgPath() + "/guest"
 )
-
-// withCoreLimits combines the traits [Full] declares for its I/O loop with its core's traits.
-func withCoreLimits(t trace.Traits, tuning any) trace.Traits {
-	limits := core.Traits(tuning)
-	limits.Slack = t.Slack
-	return limits
-}

@@ -59,14 +59,13 @@ func (c expiringContext) Err() error {
 }
 
 // expectBy starts watching an operation that must end as soon as ctx is done. Call isLate once, when the operation
-// ends. An operation is never late if the simulator held up one of the client's goroutines in the meantime.
+// ends. An operation is not late if the simulator held up one of the client's goroutines after ctx was done.
 func (p *process) expectBy(ctx context.Context) (isLate func() bool) {
-	began := time.Now()
 	var doneAt time.Time
 	stop := context.AfterFunc(ctx, func() { doneAt = time.Now() })
 	return func() bool {
 		stop()
-		return !doneAt.IsZero() && time.Now().After(doneAt) && !p.wasDelayedSince(began)
+		return !doneAt.IsZero() && time.Now().After(doneAt) && !p.wasDelayedSince(doneAt)
 	}
 }
 

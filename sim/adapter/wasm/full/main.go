@@ -10,7 +10,7 @@
 // as a call of its own. This guest checks what the API's doc comments promise beyond that:
 //
 //	options.go    every public option reaches the core
-//	monitor.go    the I/O loop honors the demux.Core contract
+//	monitor.go    the I/O loop honors the demux.Core contract, and passes bytes on unchanged in both directions
 //	acquire.go    callers receive the core's results, and invalid arguments are refused
 //	durations.go  each attempt requests its caller's lease and remaining wait, rounded up to whole seconds
 //	retry.go      Retry keeps to its tries, pauses and budget, and uses them up before it gives up
@@ -56,11 +56,8 @@ import (
 	"ticketing/sim/adapter/wasm/guest"
 )
 
-// traits describes the I/O loop only. Package wasm adds the core's limits.
-var traits = trace.Traits{
-	Slack:    250 * time.Millisecond, // after a failed write, the loop keeps reading for 250 ms
-	Shutdown: true,
-}
+// traits contains only what package guest needs. The simulator uses the core's traits, which depend on the run.
+var traits = trace.Traits{Shutdown: true}
 
 const (
 	// TLS is slow, so only tlsShare out of every tlsOutOf processes use it.

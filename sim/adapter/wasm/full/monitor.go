@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"fmt"
 	"hash/fnv"
 	"math"
 	"slices"
@@ -21,6 +23,7 @@ type monitor struct {
 	alarmAt time.Time   // when alarm fired; reset to zero by the next step
 
 	conns  map[demux.Generation]*connState // connections between EffectDial and InputClosed
+	latest *connState                      // the connection of the latest EffectDial
 	writes []uint32                        // checksums of writes that have not reached the transport yet
 
 	// The transport's connections count as streams from the start of their dial until their Close returns.
@@ -42,7 +45,13 @@ type monitor struct {
 	stats   statsLog
 }
 
-type connState struct{ opened, writing bool }
+// A connState tracks one of the core's connections.
+type connState struct {
+	opened, writing bool
+	closed          bool   // the core has closed the connection, and needs no more of its bytes
+	ended           bool   // the core has received InputClosed
+	unread          []byte // bytes that the transport's Read has returned, but that have not reached the core
+}
 
 // A grantID identifies a grant. The token alone is not enough, because a node that forges replies can reuse a token for
 // several keys.
@@ -149,6 +158,12 @@ func (m *monitor) checkInput(in *demux.Input) string {
 		c.opened, m.opened = true, true
 	case in.Kind == demux.InputReceived && !c.opened:
 		return "the core gets bytes before their connection opens"
+	case in.Kind == demux.InputReceived && !c.closed:
+		rest, ok := bytes.CutPrefix(c.unread, in.Data)
+		if !ok {
+			return "the core gets bytes that are not the next that Read returned"
+		}
+		c.unread = rest
 	case in.Kind == demux.InputWrote && !c.writing:
 		return "a write ends that the core did not ask for"
 	case in.Kind == demux.InputWrote:
@@ -157,6 +172,8 @@ func (m *monitor) checkInput(in *demux.Input) string {
 		return "a connection ends without the result of its write"
 	case in.Kind == demux.InputClosed:
 		delete(m.conns, in.Gen)
+		c.ended = true
+		m.checkNothingLost(c)
 	}
 	return ""
 }
@@ -164,7 +181,10 @@ func (m *monitor) checkInput(in *demux.Input) string {
 func (m *monitor) noteEffect(e *demux.Effect) {
 	switch e.Kind {
 	case demux.EffectDial:
-		m.conns[e.Gen] = &connState{}
+		m.latest = &connState{}
+		m.conns[e.Gen] = m.latest
+	case demux.EffectClose:
+		m.conns[e.Gen].closed = true
 	case demux.EffectWrite:
 		m.conns[e.Gen].writing = true
 		for piece := range slices.Chunk(e.Data, m.pieceMax) {
@@ -203,6 +223,21 @@ func (m *monitor) writing(data []byte) {
 		return
 	}
 	m.writes = slices.Delete(m.writes, i, i+1)
+}
+
+// read records data that the transport's Read returned for c.
+func (m *monitor) read(c *connState, data []byte) {
+	c.unread = append(c.unread, data...)
+	m.checkNothingLost(c)
+}
+
+// checkNothingLost checks that everything read from a connection has reached the core by the time the connection ends.
+// A connection that never opened may have been read by a TLS handshake that failed.
+func (m *monitor) checkNothingLost(c *connState) {
+	if c.ended && c.opened && !c.closed && len(c.unread) > 0 {
+		fail(m.env, adapter.PropertyIOLoop, "bytes that Read returned never reach the core",
+			fmt.Sprintf("%d bytes were left when the connection ended, and the core had not closed it", len(c.unread)))
+	}
 }
 
 func checksum(data []byte) uint32 {

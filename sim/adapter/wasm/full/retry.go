@@ -95,14 +95,13 @@ func (a *acquire) attemptEnded(err error) {
 	guest.EndAttempt(a.ctx, outcome)
 	t.announced = true
 
-	// The pause also ends with the budget, with the context, and once Close has taken effect.
-	pause, cancel := context.WithTimeout(a.ctx, min(a.backoff()*3/2, time.Until(t.first.Add(a.options.Wait))))
-	stop := context.AfterFunc(a.accepting, cancel)
-	isLate := a.expectBy(pause)
+	// The pause also ends with the budget, once Close has taken effect, and with the context.
+	pause, cancel := context.WithTimeout(a.accepting, min(a.backoff()*3/2, time.Until(t.first.Add(a.options.Wait))))
+	overruns, ignoresContext := a.expectBy(pause), a.expectBy(a.ctx)
 	t.pauseIsLate = func() bool {
 		defer cancel()
-		defer stop()
-		return isLate()
+		// A Retry that was held up starts its timer late, but that does not postpone its context.
+		return ignoresContext() || overruns() && !a.wasDelayedSince(t.ended)
 	}
 }
 

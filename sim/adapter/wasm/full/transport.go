@@ -25,7 +25,11 @@ func (t *transport) dial(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, err
 	}
 
-	s := &stream{Conn: conn, transport: t}
+	// The core abandons a connection before it dials the next, so a dial that is still wanted is the latest.
+	s := &stream{Conn: conn, transport: t, state: &connState{closed: true}}
+	if ctx.Err() == nil {
+		s.state = t.monitor.latest
+	}
 	if t.tls != nil {
 		return t.tls.terminate(s, addr, conn.(faultInjector)), nil
 	}
@@ -36,11 +40,18 @@ func (t *transport) dial(ctx context.Context, addr string) (net.Conn, error) {
 type stream struct {
 	net.Conn
 	*transport
+	state  *connState
 	closed bool
 }
 
 // KernelStream reports whether the client can trust the byte count returned by a failed write.
 func (s *stream) KernelStream() bool { return s.kernel }
+
+func (s *stream) Read(p []byte) (int, error) {
+	n, err := s.Conn.Read(p)
+	s.monitor.read(s.state, p[:n])
+	return n, err
+}
 
 func (s *stream) Write(p []byte) (int, error) {
 	s.monitor.writing(p)
