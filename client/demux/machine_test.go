@@ -175,6 +175,20 @@ func TestJitterRange(t *testing.T) {
 	require.Greater(t, len(seen), 50)
 }
 
+// Clients that lose their node at the same moment must not redial in step. Sweeps cannot see this.
+func TestClientsJitterDifferently(t *testing.T) {
+	const clients = 100
+	redials := map[Time]bool{}
+	for seed := range uint64(clients) {
+		m, err := New(Options{Addrs: []string{"a"}, Jitter: 1 + seed})
+		require.NoError(t, err)
+		dial := m.Step(0, &Input{Kind: InputAcquire, Op: 1, Key: "k", Wait: 60_000, Lease: 1})[0]
+		m.Step(second, &Input{Kind: InputClosed, Gen: dial.Gen})
+		redials[m.Deadline()] = true
+	}
+	require.Greater(t, len(redials), clients/2)
+}
+
 // A deadline beyond the maximum Time does not overflow.
 func TestDeadlineSaturates(t *testing.T) {
 	m, err := New(smallOptions())
