@@ -27,6 +27,7 @@ var faultyServers = []struct{ property, script string }{
 	{rule.Final, "leader, request A, T, grant"},
 	{rule.Final, "leader, request A, B, grant"},
 	{rule.LeaseEnds, "leader, request A, grant lease=1000"},
+	{rule.LeaseEnds, "leader, request A, grant lease=2000"},
 	{rule.LeaseEnds, "[granted], request A owner=2, regrant owner=2"},
 	{rule.Final, "[granted], T"},
 	{rule.Final, "leader, request A wait=1008, T at=1006.991ms"},

@@ -182,7 +182,7 @@ func (s *serverMonitor) checkGrant(e *trace.Event, l *lock) {
 			s.fail(e, rule.Final, trace.AcquireDenied, "this owner was already sent a timed-out or busy reply")
 		case a.pending == 0:
 			s.fail(e, rule.LineWhole, trace.RequestRead, "no acquire with this owner is pending")
-		case a.pending == 1 && e.Lease < a.lease: // With several pending, any of their leases could apply.
+		case a.pending == 1 && e.Lease != a.lease: // With several pending, any of their leases could apply.
 			s.fail(e, rule.LeaseEnds, trace.RequestRead, "the acquire asked for a lease of %d ms", a.lease)
 		default:
 			a.pending--

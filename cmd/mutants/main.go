@@ -55,7 +55,8 @@
 //
 //   - other (the default): the bug is in a codec, the API, the I/O loop or the tooling rather than in request matching
 //   - rule ID: the mutant breaks the given basic rule, which applies to every client
-//   - guarantee ID: the mutant breaks the given invariant, or its stricter counterpart in our core's policy
+//   - guarantee ID: the mutant breaks the given invariant, or its stricter counterpart in our core's policy. Name a
+//     policy rule only to show that a sweep enforces it
 //   - policy: the mutant changes only behavior that the protocol leaves up to the client
 //
 // The label "legal" marks a change that the contract allows. These legal variants, defined in

@@ -5,6 +5,7 @@ import (
 
 	"ticketing/checker/internal/facts"
 	"ticketing/client/wire"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
 
@@ -58,7 +59,32 @@ func (k *capacity) observe(v View) {
 	}
 }
 
-func (k *capacity) endStep() { k.full = 0 }
+// endStep verifies that the core did not accept a call beyond its capacity.
+func (k *capacity) endStep(v View) {
+	if call := v.FindCall(k.full); call != nil && !call.Release && !call.Tainted {
+		checkAcquireFits(v, call)
+	}
+	k.full = 0
+}
+
+// checkAcquireFits reports an accepted acquire that exceeds MaxAcquires. Unlike isOver, it underestimates the load.
+func checkAcquireFits(v View, call *facts.Call) {
+	load := 0
+	for i := range v.Calls {
+		if !v.Calls[i].Release {
+			load++
+		}
+	}
+	for i := range v.Requests {
+		if req := &v.Requests[i]; !req.Release && req.Abandoned && mustRead(v, v.FindConn(req.Conn)) {
+			load++
+		}
+	}
+	if load > v.MaxAcquires {
+		v.Omit(rule.OwnCapacity, v.EventOf(&call.Called), call.Called,
+			"the core accepted the call and now has %d acquires, but MaxAcquires is %d", load, v.MaxAcquires)
+	}
+}
 
 // isOver reports whether one more call could put the core over the given limit. It counts releases if release is true,
 // and acquires otherwise. The count includes both open calls and unanswered requests whose callers gave up.

@@ -26,6 +26,8 @@ func checkFailure(v View, k *Checks) {
 		return
 	}
 	switch {
+	case e.Outcome == trace.NotSent && e.Cause == trace.CauseNone:
+		v.Fail(rule.Causes, call.Called, "the core reported no cause")
 	case e.Cause == trace.CauseFull && !k.capacity.mayBeFull(call):
 		v.FailAll(rule.OwnCapacity, rule.Causes.Set(), call.Called, "the core has capacity for the call")
 	case e.Cause == trace.CauseDeadline && !mayHaveTimedOut(v, call):

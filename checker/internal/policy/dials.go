@@ -190,6 +190,13 @@ func isLeftByCaller(v View, cause *closeCause) bool {
 	return cause.byCaller && cause.conn == v.Event.Conn
 }
 
+// checkDialNeeded reports a dial by a core that has nothing to send.
+func checkDialNeeded(v View, l *lane) {
+	if len(v.Calls) == 0 && len(l.orphans) == 0 {
+		v.Fail(rule.Pacing, facts.RefOfKind(trace.OutcomeReached), "the core has no call and no orphan to release")
+	}
+}
+
 // checkDials requires a disconnected core with something to send to dial within its longest backoff.
 func checkDials(v View, l *lane) {
 	if len(v.Conns) > 0 || hasStopped(v) {

@@ -92,8 +92,8 @@ func (k *drain) observe(v View, l *lane, p *promises) {
 	}
 }
 
-// check verifies, at the end of each step during Close, that acquires have returned and that no connection stays open
-// after a fatal frame.
+// check verifies, at the end of each step after Close is called, that acquires have returned, that no connection stays
+// open after a fatal frame, and that no timer outlives Close.
 func (k *drain) check(v View, l *lane, p *promises) {
 	if !v.Shutdown.Called {
 		return
@@ -111,6 +111,10 @@ func (k *drain) check(v View, l *lane, p *promises) {
 	if conn := current(v); conn != nil && conn.SawFatal() && !conn.Tainted {
 		v.Omit(rule.ShutDown, v.FatalEvent(conn), facts.RefOfKind(trace.ConnOpened),
 			"the core should have closed the connection, even during Close")
+	}
+	if v.Shutdown.Returned && v.Event.Timer != trace.Never {
+		v.Omit(rule.ShutDown, v.EventOf(&v.Shutdown.Call), v.Shutdown.Call,
+			"Close has returned, but a timer is still set")
 	}
 	k.done = len(v.Calls) == 0 && len(l.orphans) == 0 && len(p.grants) == 0 && requestToDrain(v) == nil
 }

@@ -59,7 +59,7 @@ func (k *lane) observe(v View) {
 				o.settledIn = v.Step
 			}
 		}
-	case e.Kind == trace.FrameWritten && !e.LeaderCheck && (e.Frame == wire.OpAcquire || e.Frame == wire.OpRelease):
+	case e.Kind == trace.FrameWritten && isRequest(e):
 		k.checkWrite(v)
 	case mayMissInput(v):
 		k.exemptNewest(v)

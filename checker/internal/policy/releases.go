@@ -2,6 +2,7 @@ package policy
 
 import (
 	"ticketing/checker/internal/facts"
+	"ticketing/client/wire"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 )
@@ -31,11 +32,27 @@ func checkJoined(v View, r *capacity) {
 	}
 }
 
+// checkOneRequest reports a second request for a grant whose release is in flight. Only an orphan's release may be in
+// flight together with a caller's.
+func checkOneRequest(v View) {
+	e := v.Event
+	if e.Frame != wire.OpRelease || e.LeaderCheck || !mustRead(v, v.Conn) {
+		return
+	}
+	grant := facts.ReleaseOf(e)
+	if g := v.GrantOf(grant); !g.Written || g.Orphaned {
+		return
+	}
+	if first := v.FindRequest(e.Conn, grant); first != nil {
+		v.Fail(rule.OneRelease, first.Frame, "a release of this grant is already in flight")
+	}
+}
+
 // checkAttempts verifies the attempt count that the core reports for a release. It skips calls that may share a request
 // with an earlier release, because the count could include the earlier release's attempts.
 func checkAttempts(v View) {
 	e, call := v.Event, v.Call
-	if !call.Release || e.Attempts == 0 || call.Tainted || v.IsShared(call) {
+	if !call.Release || call.Tainted || v.IsShared(call) {
 		return
 	}
 	v.Exercise(rule.ResentN)

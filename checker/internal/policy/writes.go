@@ -2,6 +2,7 @@ package policy
 
 import (
 	"ticketing/checker/internal/facts"
+	"ticketing/client/demux"
 	"ticketing/client/wire"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -36,16 +37,89 @@ func checkRequestsWritten(v View) {
 	}
 }
 
+// isRequest reports whether the frame in e is an acquire, or a release other than a leader check.
+func isRequest(e *trace.Event) bool {
+	return e.Frame == wire.OpAcquire || e.Frame == wire.OpRelease && !e.LeaderCheck
+}
+
 // checkAdmitted reports a request written before the connection's first leader check was answered.
 func checkAdmitted(v View) {
-	e := v.Event
-	isRequest := e.Frame == wire.OpAcquire || e.Frame == wire.OpRelease && !e.LeaderCheck
-	if !isRequest || v.Conn == nil {
+	if !isRequest(v.Event) || v.Conn == nil {
 		return
 	}
 	v.Exercise(rule.Order)
 	v.Exercise(rule.Handshake)
 	if !v.Conn.Admitted && !v.Conn.Tainted {
 		v.Fail(rule.Handshake, v.Conn.Dial, "the node has not answered a leader check")
+	}
+}
+
+// checkAcquireOrder reports an acquire that is written ahead of a caller's release or an earlier acquire. lane.go
+// checks that orphan releases come first.
+func checkAcquireOrder(v View) {
+	written := v.Call
+	if v.Event.Frame != wire.OpAcquire || written == nil || written.Tainted {
+		return
+	}
+	overtaken := facts.First(v.Calls, func(call *facts.Call) bool {
+		goesFirst := call.NeedsRequest() && (call.Release || call.Start.Step < written.Start.Step)
+		return goesFirst && !call.Tainted && !awaitsWriteEnd(v, call)
+	})
+	if overtaken != nil {
+		v.FailFor(overtaken, rule.Order, overtaken.Called,
+			"the %s is still queued and must be written first", v.CallText(overtaken))
+	}
+}
+
+// recheck verifies that the core checks the leader again when it has reason to doubt its node. After a notice that
+// names another leader, it must hold back requests until a leader check is answered (rule one-hint). Once an acquire's
+// reply is overdue, it must send a leader check (rule overdue).
+type recheck struct {
+	superseded bool           // a notice has named another leader since a leader check was last answered
+	notice     facts.EventRef `state:"report"`
+	answeredAt trace.Time     // the clock reading at that answer
+}
+
+func (k *recheck) observe(v View) {
+	switch e := v.Event; {
+	case e.Kind == trace.DialStarted:
+		k.superseded = false
+	case e.Kind == trace.ReplyRead && v.Request != nil && v.Request.IsLeaderCheck():
+		k.superseded, k.answeredAt = false, v.Highest
+	case e.Kind == trace.ReplyRead && e.Frame == wire.OpNotice && mustRead(v, v.Conn):
+		if node := v.NodeNamedBy(e); node != trace.None && node != v.Conn.Node {
+			k.superseded, k.notice = true, facts.RefTo(e)
+		}
+	case k.superseded && e.Kind == trace.FrameWritten && isRequest(e) && mustRead(v, v.Conn):
+		v.Fail(rule.OneHint, k.notice, "no leader check was answered since %v named another leader", k.notice)
+	}
+}
+
+// checkTimers reports an overdue acquire on a connection that could carry a leader check.
+func (k *recheck) checkTimers(v View) {
+	conn := current(v)
+	if !isIdle(v, conn) {
+		return
+	}
+	overdue := facts.First(v.Requests, func(req *facts.Request) bool {
+		return v.HasPassed(req.WrittenAt, req.Wait+graceAfter(v, req.Wait)) && !req.Release && req.Conn == conn.ID &&
+			!k.followsDue(v.Options, req)
+	})
+	if overdue != nil {
+		v.Omit(rule.Overdue, v.EventOf(&overdue.Frame), conn.Dial,
+			"its reply is overdue, but the core sent no leader check")
+	}
+}
+
+// followsDue reports whether the latest leader check may have been answered after req's reply became overdue.
+func (k *recheck) followsDue(o *demux.Options, req *facts.Request) bool {
+	return k.answeredAt+facts.Resolution >= req.WrittenAt.Reading+req.Wait+o.Grace
+}
+
+func (k *recheck) encode(e *facts.Encoder, o *demux.Options) {
+	e.Flags(k.superseded && facts.First(e.Conns, (*facts.Conn).IsUsable) != nil)
+	for i := range e.Requests {
+		req := &e.Requests[i]
+		e.Flags(!req.Release && !e.FindConn(req.Conn).Down && k.followsDue(o, req))
 	}
 }

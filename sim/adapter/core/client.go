@@ -87,14 +87,11 @@ func (c *Client) addFinding(f *trace.Failure) {
 	}
 }
 
-// checkComplete verifies that a grant includes its lease and that a release result includes its attempt count. The
-// general checks treat these fields as optional, but the core must always set them.
+// checkComplete verifies that a grant includes its lease. The general checks treat the lease as optional, but the core
+// must always set it.
 func checkComplete(e *adapter.Effect) *trace.Failure {
-	switch {
-	case e.Outcome == trace.Granted && e.Lease == 0:
+	if e.Outcome == trace.Granted && e.Lease == 0 {
 		return adapter.InterfaceViolation("the core returns a grant without its lease")
-	case (e.Outcome == trace.Released || e.Outcome == trace.NotFound) && e.Attempts == 0:
-		return adapter.InterfaceViolation("the core returns the reply to a release without the number of tries")
 	}
 	return nil
 }

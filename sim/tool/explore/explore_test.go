@@ -280,7 +280,7 @@ func TestEndlessPathIsALivelock(t *testing.T) {
 		c, err := demux.New(o)
 		return &creeping{Core: c}, err
 	})
-	s := sim.Spec{Scenario: "waiters"}
+	s := sim.Spec{Scenario: "waiters", Checks: spec.CheckLinearizability} // The timer also breaks rule shut-down.
 	r, err := Run(faulty, s, Options{Workers: 1, StatesMax: 2 * MaxDepth})
 	require.NoError(t, err)
 	file, _, err := r.Violation.Replay(sim.NewRunner(faulty), s)
