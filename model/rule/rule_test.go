@@ -10,8 +10,8 @@ import (
 )
 
 func Example() {
-	fmt.Println(rule.Holder, "says:", rule.All[rule.Holder].Text)
-	// Output: holder says: The client must not release a lock that one of its callers still holds.
+	fmt.Println(rule.Unmatched, "says:", rule.All[rule.Unmatched].Text)
+	// Output: unmatched says: The client must close the connection when a valid reply matches no pending request.
 }
 
 func TestTable(t *testing.T) {

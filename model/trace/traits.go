@@ -77,18 +77,18 @@ type Traits struct {
 	RepeatedRelease bool // a grant can be released more than once, even concurrently
 
 	// ShortestTimeout is a lower bound on all of the client's timeouts. It covers dialing, writing, waiting for a
-	// reply, waiting to send a request, and releasing an orphaned grant. For an acquire, the reply timeout starts once
-	// the requested wait has elapsed. It is safe to underestimate this value.
+	// reply, waiting to send a request, and releasing an orphaned grant. For an acquire, the reply timeout comes on top
+	// of the requested wait, and both may count from the call. It is safe to underestimate this value.
 	ShortestTimeout Time
 	// LongestTimeout is an upper bound on every timeout, backoff and heartbeat interval. It also bounds the total time
-	// that the client spends on all attempts of one call. It is safe to overestimate this value.
+	// that the client spends on all attempts of one call, apart from its wait. It is safe to overestimate this value.
 	LongestTimeout Time
 	// Slack is how long the client may take to react to an input or a timer. It is safe to overestimate this value. For
 	// WebAssembly guests and driver processes, 0 selects [DefaultSlack]. For other clients, 0 means that the client
 	// reacts within the same simulation step.
 	Slack Time
 	// Capacity is the number of concurrent calls that the client can serve without rejecting or queueing any of them.
-	// It is safe to underestimate this value.
+	// Unanswered requests that no caller awaits count as calls. It is safe to underestimate this value.
 	Capacity int
 	// Lane is the number of orphaned grants (grants that no caller received) that the client can queue for release. If
 	// Lane is positive, the client must reconnect as needed and keep retrying each release for at least
