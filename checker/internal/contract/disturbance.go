@@ -121,7 +121,7 @@ func (d *disturbance) update(v *check.View) {
 // trackIdleTimeout notes when a timer fires in a client that has had no calls for its shortest timeout.
 func (d *disturbance) trackIdleTimeout(v *check.View) {
 	isCall := v.Event.Kind == trace.AcquireCalled || v.Event.Kind == trace.ReleaseCalled
-	wasIdle := len(v.Calls) == 0 || len(v.Requests) == 0
+	wasIdle := len(v.Calls) == 0 || len(v.Requests) == 0 // A call that was just answered may still be open.
 	if v.BeginsStep && v.IsTimerDue() && wasIdle && v.MayHavePassed(d.calledAt, minGiveUpDelay(v)) {
 		d.idleAt = v.Now()
 	}

@@ -157,7 +157,7 @@ func checkGrantTerms(v *check.View) {
 	owner, _ := v.OwnerOf(call.ID)
 	if excess := v.Reading + e.Deadline - owner.LeaseEnds; excess > facts.Resolution+v.RecentDelay() {
 		v.Fail(rule.Terms, facts.RefOfKind(trace.FrameWritten),
-			"the validity is %s too long: the lease may have begun when the request was written", trace.Span(excess))
+			"the validity is %s too long: the lease may have begun as soon as the write did", trace.Span(excess))
 	}
 }
 

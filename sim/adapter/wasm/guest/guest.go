@@ -55,8 +55,8 @@ type Grant struct {
 	// Lease is the lease duration reported by the client, or zero if it reports none. The simulator verifies this
 	// value.
 	Lease time.Duration
-	// ValidUntil is the lease expiration time reported by the client, or zero if it reports none. The simulator
-	// verifies this value.
+	// ValidUntil is the lease expiration time reported by the client, or zero if it reports none. The lease must be
+	// counted from before the request is written (rule terms), and no other caller may get the lock until it ends.
 	ValidUntil time.Time
 	// Release frees the lock and returns Released, NotFound, NotSent or Indeterminate.
 	Release func(ctx context.Context) trace.Outcome
