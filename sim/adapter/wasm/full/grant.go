@@ -230,7 +230,9 @@ func (g *grant) releaseDirectly(ctx context.Context, w *watch) (ending client.En
 
 // endingAfterPanic returns the result of a release whose caller never saw it. It never sends another release.
 func (g *grant) endingAfterPanic(w *watch) (ending client.Ending) {
-	if w.result.Outcome == demux.Released || w.result.Outcome == demux.NotFound {
+	answeredNow := w.result.Outcome == demux.Released || w.result.Outcome == demux.NotFound
+	answeredEarlier := !g.monitor.granted[g.id()] // A cancelled release continues in the background.
+	if answeredNow || answeredEarlier {
 		ending, _ = g.Release((&span{key: g.Key()}).attach(context.Background(), "release"))
 	}
 	return ending
