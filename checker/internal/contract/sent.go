@@ -131,7 +131,7 @@ func checkNoResend(v *check.View) {
 // unwritten verifies that the client never sends a request after reporting it as not sent.
 //
 // Calls that return an unknown outcome or the result of a stray reply are exempt. Their requests may already be
-// buffered and can still go out later. If the call was cancelled, this applies only to the connections that it knew.
+// buffered and can still go out later. A cancelled request, however, must not move to a connection dialed later.
 type unwritten struct {
 	// acquires holds the acquire calls that returned before their requests were written. We don't know their owner IDs
 	// yet, so we identify the calls by key and lease, as the simulator does.
