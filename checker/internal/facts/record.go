@@ -71,7 +71,13 @@ func (c *Client) answeredBy(e *trace.Event) *Request {
 	case isByID(e):
 		return c.requestWithID(e)
 	case IsResult(e.Frame):
-		return c.FindRequest(e.Conn, MatchKeyOf(e))
+		req := c.FindRequest(e.Conn, MatchKeyOf(e))
+		// A faulty node can answer a request that it never received. If the client may have stopped reading before that
+		// reply, only the write's result tells it whether the request was sent.
+		if req != nil && !req.Sent && c.Conn.forged && c.Conn.SawFatal() {
+			return nil
+		}
+		return req
 	}
 	return nil
 }
