@@ -29,8 +29,8 @@ type conn struct {
 	writing bool       // one write is outstanding
 	length  int        // size of the write in bytes
 	writeBy Time       // when the write times out
-	frames  []frameRef `state:"derived: pending"` // the requests in the write
-	buf     []byte     `state:"own"`              // backs the write's Effect.Data
+	frames  []frameRef `state:"derived: pending"`                  // the requests in the write
+	buf     []byte     `state:"neutral: each write starts afresh"` // backs the write's Effect.Data
 
 	partial []byte // an incomplete received frame, shorter than wire.MaxFrame
 }

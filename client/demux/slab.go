@@ -2,7 +2,7 @@ package demux
 
 // slab stores values in numbered slots, reusing the most recently freed slot first. Slot 0 means none. Because the
 // tables refer to values by slot rather than by pointer, a Machine can be cloned just by copying slices.
-type slab[T any] struct {
+type slab[T comparable] struct {
 	slots []T
 	free  []int32 `state:"neutral: slots are interchangeable"`
 }

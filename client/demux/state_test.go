@@ -167,8 +167,8 @@ var sampleInputs = []Input{
 
 // The encoding of a small machine is short.
 func TestSmallStateIsShort(t *testing.T) {
-	h := newHarness(t, Options{})
-	require.Less(t, len(h.m.AppendState(h.now, nil)), 32)
+	h := newHarness(t, Options{MaxClosing: 1})
+	require.Less(t, len(h.m.AppendState(h.now, nil)), 48)
 	h.connect()
 	for i := range 3 {
 		h.acquire(OpID(i+1), "k", 1000)

@@ -100,6 +100,9 @@ func (a *Audit) descend(f *field, parent reflect.Value, i int) {
 //
 // If a slice is empty, we temporarily substitute a one-element slice so that there is something to mutate. We do the
 // same for slices tagged "scratch", whose memory may belong to another field.
+//
+// We skip a table's vacant slots. An encoding may include all of a vacant slot, to expose stale contents, and that must
+// not make up for a field that it omits while the slot is in use.
 func (a *Audit) visitElements(f *field, v reflect.Value) {
 	if v.Kind() == reflect.Array && v.Len() == 2 {
 		a.descend(f.element(0, "[0]"), v, 0)
@@ -109,15 +112,29 @@ func (a *Audit) visitElements(f *field, v reflect.Value) {
 
 	element := f.element(0, "[]")
 	scratch := f.mark != nil && f.mark.reason == "scratch"
+	isTable := v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct
 	if v.Kind() == reflect.Slice && (v.Len() == 0 || scratch) && v.CanSet() && a.thorough() {
+		isTable = false
 		a.replaced++
 		defer func() { a.replaced-- }()
 		defer v.Set(snapshot(v))
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 	}
 	for i := range min(v.Len(), elementsMax) {
-		a.descend(element, v, i)
+		if !isTable || !isVacant(v.Index(i)) {
+			a.descend(element, v, i)
+		}
 	}
+}
+
+// isVacant reports whether every field of the struct v is zero or an empty slice.
+func isVacant(v reflect.Value) bool {
+	for _, field := range v.Fields() {
+		if isEmpty := field.Kind() == reflect.Slice && field.Len() == 0; !isEmpty && !field.IsZero() {
+			return false
+		}
+	}
+	return true
 }
 
 // examine tries alternative values for v, unless f has already been tested enough.

@@ -52,3 +52,24 @@ func TestProblems(t *testing.T) {
 		`statetest.flawed.vague has the mark "unused", which is unknown or lacks details`,
 	}, audit.Problems())
 }
+
+// table encodes all of a vacant slot, which has x == 0, but omits z from a slot that is in use.
+type table struct{ slots []point }
+
+func (t *table) CopyFrom(src *table) { t.slots = append(t.slots[:0], src.slots...) }
+
+func (t *table) AppendState(dst []byte) []byte {
+	for _, p := range t.slots {
+		if p.x != 0 {
+			p.z = 0
+		}
+		dst = fmt.Append(dst, p)
+	}
+	return dst
+}
+
+func TestVacantSlotsHideNoOmission(t *testing.T) {
+	audit := New(&table{slots: []point{{}, {x: 1}}}, new(table))
+	audit.Sample()
+	require.Equal(t, []string{"table.slots[].z never changes the encoding"}, audit.Problems())
+}
