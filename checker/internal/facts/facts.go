@@ -183,8 +183,8 @@ type Call struct {
 	SentBefore bool `state:"unused: wire 0.4"` // a request before the latest one may have been sent
 	Lost       bool // the latest request's connection went down
 	Cancelled  bool
-	DoneBefore bool `state:"unused: guests"`   // the context was already done when the call began
-	Promised   bool `state:"unused: promises"` // see trace.Event.Promised
+	DoneBefore bool `state:"unused: guests"` // the context was already done when the call began
+	Promised   bool // see trace.Event.Promised
 	Repeated   bool // Release was called more than once for this grant
 	Tainted    bool
 
@@ -260,12 +260,12 @@ type Conn struct {
 
 	Dial     EventRef `state:"report"`
 	Write    EventRef `state:"derived: the write"` // the start of the latest write
-	MidFrame bool     `state:"report"`             // the latest write ends partway through a frame
+	MidFrame bool     // the latest write ends partway through a frame
 
-	accepted   uint64 `state:"report"` // total bytes the transport accepted in completed writes
-	acceptedIn int64  `state:"report"` // the simulator step in which a write last completed
-	short      bool   `state:"report"` // the last completed write was short
-	unparsed   int    `state:"report"` // bytes received since the last complete frame
+	accepted   uint64 `state:"report"`           // total bytes the transport accepted in completed writes
+	acceptedIn int64  `state:"report"`           // the simulator step in which a write last completed
+	short      bool   `state:"report"`           // the last completed write was short
+	unparsed   int    `state:"unused: wire 0.4"` // bytes received since the last complete frame
 
 	// The connection's first fatal frame, the rule that makes it fatal, and its arrival time.
 	Fatal     EventRef `state:"neutral: its presence is encoded"`
@@ -276,7 +276,7 @@ type Conn struct {
 
 	// BadFrame is the malformed frame or unknown error received on the connection, if any. Later bytes are not parsed
 	// into trace events.
-	BadFrame EventRef `state:"unused: runs that go on after a violation"`
+	BadFrame EventRef `state:"neutral: its presence is encoded"`
 }
 
 // SawFatal reports whether conn has delivered a fatal frame.
@@ -290,7 +290,7 @@ type Request struct {
 	MatchKey
 	Conn      trace.ConnID
 	Wait      trace.Time // the wait encoded in the frame
-	Lease     trace.Time `state:"unused: MaxHeld"`
+	Lease     trace.Time
 	WrittenAt Moment
 	Sent      bool
 	Abandoned bool     // no call is waiting for the reply: the callers returned, or there never were any
@@ -324,8 +324,8 @@ type Grant struct {
 
 	detached bool // a Release call was cancelled, and the client may finish it in the background
 
-	Sends uint8 `state:"unused: CauseExpired"` // number of releases sent, capped at 2
-	Freed bool  `state:"unused: CauseExpired"` // a release freed the lock on the server
+	Sends uint8 // number of releases sent, capped at 2
+	Freed bool  // a release freed the lock on the server
 }
 
 // IsInUse reports whether a caller holds g and has not yet called Release.

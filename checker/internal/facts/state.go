@@ -63,7 +63,7 @@ func (e *Encoder) Facts() {
 		e.ConnID(req.Conn)
 		e.Flags(req.Sent, req.Abandoned)
 		if conn := e.FindConn(req.Conn); conn != nil && !conn.Down {
-			e.Uints(uint64(req.Wait))
+			e.Uints(uint64(req.Wait), uint64(req.Lease))
 			e.Moment(req.WrittenAt)
 		}
 	}
@@ -76,7 +76,8 @@ func (e *Encoder) Facts() {
 		g := &e.grants[i].Value
 		e.MatchKey(e.grants[i].MatchKey)
 		e.Flags(g.Delivered, g.Claimed, g.Held, g.Orphaned, g.ReleaseCalled, g.Written, g.Released, g.NotFound)
-		e.Flags(g.Forged, g.detached)
+		e.Flags(g.Forged, g.detached, g.Freed)
+		e.Uints(uint64(g.Sends))
 	}
 }
 
@@ -86,7 +87,7 @@ func (e *Encoder) call(call *Call) {
 	e.Uints(uint64(call.Op), uint64(call.Stage), uint64(call.Wait), uint64(call.Lease), uint64(call.Recovery),
 		uint64(call.WireWait), uint64(call.Attempts), uint64(call.ReplyRules),
 		uint64(call.Reply.Frame), call.Reply.Token)
-	e.Flags(call.Sent, call.Lost, call.Cancelled, call.Repeated, call.overlaps, call.Tainted)
+	e.Flags(call.Sent, call.Lost, call.Cancelled, call.Repeated, call.overlaps, call.Tainted, call.Promised)
 	e.Flags(call.AfterFatal, call.forged, e.Shutdown.Called && e.Precedes(e.Shutdown.CalledAt, call.Start))
 	e.Moment(call.Start)
 	e.Moment(call.Deadline)
@@ -99,7 +100,8 @@ func (e *Encoder) conn(conn *Conn) {
 	if conn.Down {
 		return
 	}
-	e.Flags(conn.Challenged, conn.Greeted, conn.Admitted, conn.Proven, conn.Used)
+	e.Flags(conn.Challenged, conn.Greeted, conn.Admitted, conn.Proven, conn.Used, conn.MidFrame,
+		conn.BadFrame.Kind != trace.Nothing)
 	if conn.Admitted {
 		e.Moment(conn.HeardAt)
 	} else {

@@ -16,8 +16,8 @@ import (
 // The trace does not show the core's tables, so this check gives the core the benefit of the doubt: it overestimates
 // the load and counts only reservations that are definitely valid.
 type capacity struct {
-	full     trace.OpID   `state:"scratch"` // the call started in this step, if the core may be too full for it
-	reserved reservations `state:"unused: MaxHeld"`
+	full     trace.OpID `state:"scratch"` // the call started in this step, if the core may be too full for it
+	reserved reservations
 }
 
 type reservations struct {
@@ -142,4 +142,16 @@ func (k *capacity) copyFrom(src *capacity) {
 	k.reserved.held = src.reserved.held
 	k.reserved.grants = append(k.reserved.grants[:0], src.reserved.grants...)
 	k.reserved.calls = append(k.reserved.calls[:0], src.reserved.calls...)
+}
+
+func (k *capacity) encode(e *facts.Encoder) {
+	r := &k.reserved
+	e.Uints(uint64(r.held), uint64(len(r.grants)), uint64(len(r.calls)))
+	for _, own := range r.grants {
+		e.MatchKey(own.grant)
+		e.Timer(own.until, 0)
+	}
+	for _, op := range r.calls {
+		e.Uints(uint64(op))
+	}
 }

@@ -14,7 +14,7 @@ type promises struct {
 	// both promised to release it. We cannot tell which promise a release ends, so Close may wait but does not have to.
 	grants facts.Table[bool]
 	// awaited is the release called in this step, if a promise was outstanding at the time.
-	awaited trace.OpID
+	awaited trace.OpID `state:"scratch"`
 }
 
 // outstanding returns a grant whose release Close must wait for, or nil.
@@ -55,4 +55,12 @@ func (k *promises) endStep() { k.awaited = 0 }
 func (k *promises) copyFrom(src *promises) {
 	k.grants = append(k.grants[:0], src.grants...)
 	k.awaited = src.awaited
+}
+
+func (k *promises) encode(e *facts.Encoder) {
+	e.Uints(uint64(len(k.grants)))
+	for _, g := range k.grants {
+		e.MatchKey(g.MatchKey)
+		e.Flags(g.Value)
+	}
 }

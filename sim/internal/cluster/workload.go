@@ -73,7 +73,7 @@ type caller struct {
 	written bool `state:"unused: tags"`                          // the latest acquire's request has been written
 
 	// promised is true if the caller promised to release the grant of its latest acquire.
-	promised bool `state:"unused: no scope makes promises"`
+	promised bool
 
 	badLease uint32   `state:"unused: the core gets no bad arguments"` // the latest acquire's lease, if too long
 	attempts attempts `state:"unused: only guests retry"`              // of the latest acquire
@@ -82,7 +82,7 @@ type caller struct {
 	cancelledBy fault.Fault `state:"unused: preemption"`
 
 	// returned is a bitmask of the calls in the latest round that have returned. It uses the same bits as open.
-	returned uint8 `state:"unused: no scope cancels late"`
+	returned uint8
 }
 
 // openReleases returns the bitmask of v's pending releases.
@@ -752,7 +752,10 @@ func (w *workload) encode(e *encoder) {
 	for i := range w.all {
 		v := &w.all[i]
 		e.Uint(uint64(v.state), uint64(v.left), uint64(v.open), uint64(v.joins), uint64(v.unsent))
-		e.Bool(v.willRepeat, v.repeating)
+		e.Bool(v.willRepeat, v.repeating, v.promised && v.isInRound())
+		if v.state != finished && w.enabled(fault.LateCancel) {
+			e.Uint(uint64(v.returned))
+		}
 		if v.state == acquiring && w.tagged() {
 			e.Uint(uint64(v.key), uint64(v.lease))
 			e.Bool(v.written)
