@@ -22,6 +22,7 @@ import (
 	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/explore"
 )
 
 // selects reports whether m should be run. The caller must already have applied the --only filter.
@@ -233,13 +234,13 @@ func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *re
 }
 
 // tryScope runs the model checker on a mutant, using the scope from the mutant's header. If the mutant's label names an
-// invariant, we disable all other invariants.
+// invariant that the model checker can verify, we disable all other invariants.
 func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *result) (outcome, error) {
 	if r.client != spec.Core {
 		return notRun, errors.New("only the core can be model-checked")
 	}
 	j := job.Job{Spec: sim.Spec{Scenario: r.scope}, Explore: true}
-	labeled := spec.Checks(rule.SetOf(r.invariant))
+	labeled := spec.Checks(rule.SetOf(r.invariant) &^ explore.CannotFail)
 	for _, j.Checks = range slices.Compact([]spec.Checks{labeled, cmp.Or(r.checks, labeled)}) {
 		kill, seconds, err := mutated.runWorker(ctx, id, j)
 		if err != nil {

@@ -157,8 +157,8 @@ func (c *Cluster) CanonicalConn(client int16, id trace.ConnID) (number, offset u
 // skips such states as a form of symmetry reduction. (A client starts when its first caller does.)
 //
 // Skipping these states is safe because callers are interchangeable until they start: a run in which caller 1 goes
-// first mirrors a run in which caller 0 does. Clients are interchangeable too, because model checking disables the
-// jitter and clock drift that would distinguish them.
+// first mirrors a run in which caller 0 does. Clients are interchangeable too, because in a scope they have the
+// same jitter and no clock drift.
 func (c *Cluster) StartedOutOfOrder() bool {
 	p := &c.env.p
 	if c.env.enabled(fault.CloseAgain) {

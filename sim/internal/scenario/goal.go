@@ -63,6 +63,19 @@ var (
 	retriesExhausted = Milestone{"a release ends Indeterminate after several attempts", func(e *trace.Event) bool {
 		return indeterminate.Is(e) && e.Attempts > 1
 	}}
+	resent = Milestone{"a release is answered after several attempts", func(e *trace.Event) bool {
+		answered := e.Outcome == trace.Released || e.Outcome == trace.NotFound
+		return e.Kind == trace.OutcomeReached && answered && e.Attempts > 1
+	}}
+	refusedAsFull = Milestone{"a call is refused because the client is full", func(e *trace.Event) bool {
+		return e.Kind == trace.OutcomeReached && e.Cause == trace.CauseFull
+	}}
+	promised = Milestone{"a caller promises to release its grant", func(e *trace.Event) bool {
+		return e.Kind == trace.AcquireCalled && e.Promised
+	}}
+	closedUnreleased = Milestone{"Close reports an unreleased grant", func(e *trace.Event) bool {
+		return closed.Is(e) && e.Cause == trace.CauseUnreleased
+	}}
 )
 
 func happens(kind trace.Kind, text string) Milestone {
@@ -84,5 +97,11 @@ func injected(f fault.Fault) Milestone {
 func locks(key int16) Milestone {
 	return Milestone{"the leader grants lock " + trace.KeyText(key), func(e *trace.Event) bool {
 		return e.Kind == trace.LockGranted && e.Key == key
+	}}
+}
+
+func leads(node int16) Milestone {
+	return Milestone{fmt.Sprintf("node %d becomes the leader", node), func(e *trace.Event) bool {
+		return e.Kind == trace.LeaderChanged && e.Node == node
 	}}
 }

@@ -136,12 +136,12 @@ func TestScopesAreBoundedAndSymmetric(t *testing.T) {
 				require.Equal(t, p.Rates[f] > 0, p.Budgets[f] > 0, "%s: %v", s.Name, f)
 			}
 		}
-		require.Zero(t, p.Tuning.(*demux.Options).Jitter, s.Name)
 		require.Zero(t, p.ClientPPM, s.Name)
 
-		// The invariant checker does not encode what it keeps for these.
-		require.Zero(t, p.TimerLag+p.Traits.Slack+p.Nemesis.Burst.Max, s.Name)
-		require.Zero(t, p.Rates[fault.PauseClient]|p.Rates[fault.ClockJump], s.Name)
+		// Fingerprints omit the state that these features keep; see the fields tagged state:"unused".
+		require.Zero(t, p.TimerLag+p.Traits.Slack+p.Nemesis.Burst.Max+p.Workload.ArrivalGap, s.Name)
+		require.Zero(t, p.Rates[fault.PauseClient]|p.Rates[fault.ClockJump]|p.Rates[fault.SlowNode], s.Name)
+		require.False(t, p.Recovery || p.Workload.Tags || p.Server.Wire04, s.Name)
 	}
 }
 

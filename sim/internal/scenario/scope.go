@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"ticketing/model/fault"
+	"ticketing/model/wire03"
 	"ticketing/sim/engine/choice"
+	"ticketing/sim/internal/cluster"
 )
 
 // Scopes lists the configurations that are small enough for model checking (see package explore). Any parameter that
@@ -16,6 +18,8 @@ import (
 // is zero, so messages can arrive in any order while the clock stands still. When the clock does advance, it jumps to
 // the next instant at which an event becomes possible.
 var Scopes = [...]Scenario{
+	{Name: "four-faults", draw: fourFaults, Goal: allFourFaults,
+		About: "Three nodes, two callers and one key; a reordering, a lost reply, a leader change and a lease expiry."},
 	{Name: "queue", draw: queue,
 		Goal:  Goal{queued, busy, released, granted},
 		About: "Three callers compete for one key: they hold it, queue, time out, cancel, or are refused as Busy."},
@@ -25,57 +29,81 @@ var Scopes = [...]Scenario{
 	{Name: "lease-expiry", draw: leaseExpiry,
 		Goal:  Goal{expired, granted},
 		About: "A lease expires while another client waits; the holder releases early or late; one connection reset."},
-	{Name: "close", draw: closeAnyTime,
-		Goal:  Goal{queued, closeCalled, indeterminate, closed},
-		About: "A client with a holder and a waiter is closed at any moment, once or twice; one connection reset."},
+	{Name: "overtaking", draw: overtaking,
+		Goal:  Goal{injected(fault.Reorder), locks(1), locks(0), injected(fault.Split), granted},
+		About: "Replies for two keys that overtake each other, in reads that are split, joined or hold keep-alives."},
 	{Name: "partial-write", draw: partialWrite,
-		Goal:  Goal{unsent, steppedDown, dialed, granted},
-		About: "A write of two acquires is cut short or fails, and the leader changes once."},
+		Goal:  Goal{unsent, dialed, granted},
+		About: "A write of two acquires is cut short or fails at any byte; one connection reset."},
+	{Name: "generations", draw: generations,
+		Goal:  Goal{injected(fault.ZeroWindow), injected(fault.Linger), dialed, granted},
+		About: "A write blocks, callers cancel, and the old connection is still closing when the next one opens."},
 	{Name: "handshake", draw: handshake,
 		Goal:  Goal{injected(fault.BadChallenge), dialed, granted},
-		About: "A late, missing or malformed challenge, a rejected secret, and a node that is not the leader."},
-	{Name: "orphan", draw: orphan,
-		Goal:  Goal{queued, indeterminate, orphanReleased},
-		About: "A queued acquire is granted after its caller's deadline, and a reset interrupts the release."},
-	{Name: "forged-reply", draw: forgedReply,
-		Goal:  Goal{forged, granted},
-		About: "Two acquires, and one forged or lost reply."},
-	{Name: "one-connection", draw: oneConnection,
-		Goal:  Goal{injected(fault.ShortWrite), indeterminate, granted},
-		About: "One connection, two acquires: cancelled, reset, or cut at any byte."},
-	{Name: "two-keys", draw: twoKeys,
-		Goal:  Goal{forged, locks(1), locks(0), granted},
-		About: "Two acquires on one connection, each for one of two keys, and one forged or lost reply."},
-	{Name: "overtaking", draw: overtaking,
-		Goal:  Goal{injected(fault.Reorder), locks(1), locks(0), granted},
-		About: "Requests for two keys that commit in any order, and replies that overtake each other afterwards."},
+		About: "An unanswered dial, a late, missing or malformed challenge, a rejected secret, and a follower."},
+	{Name: "reconnects", draw: reconnects,
+		Goal:  Goal{injected(fault.Reset), retriesExhausted, granted},
+		About: "One caller, a faulty handshake, growing backoffs, and enough resets to exhaust a release's attempts."},
+	{Name: "redirect", draw: redirect,
+		Goal:  Goal{redirected, granted},
+		About: "Three nodes that may redirect a client to each other, and two leader changes."},
+	{Name: "notices", draw: notices,
+		Goal:  Goal{notified, granted},
+		About: "Two leader notices, right or wrong, and a connection reset."},
+	{Name: "deadlines", draw: deadlines,
+		Goal:  Goal{injected(fault.Deadline), injected(fault.ZeroWindow), indeterminate, granted},
+		About: "A deadline caps the wait, and passes at any stage, even during a write or together with a cancel."},
 	{Name: "overdue", draw: overdue,
 		Goal:  Goal{injected(fault.HoldReply), indeterminate, orphanReleased},
 		About: "Replies that are on time, overdue or too late, with a heartbeat on a waiter's connection."},
+	{Name: "releases", draw: releases,
+		Goal:  Goal{injected(fault.JoinRelease), injected(fault.CancelRelease), injected(fault.DropReply), resent},
+		About: "One grant is released up to three times concurrently, and the calls are cancelled at any stage."},
+	{Name: "full-tables", draw: fullTables,
+		Goal:  Goal{indeterminate, refusedAsFull},
+		About: "Two callers share a client that has capacity for one acquire, one held grant and one other release."},
+	{Name: "orphan", draw: orphan,
+		Goal:  Goal{queued, indeterminate, orphanReleased},
+		About: "A queued acquire is granted after its caller's deadline, and the release is interrupted or times out."},
+	{Name: "lane", draw: lane,
+		Goal:  Goal{indeterminate, indeterminate, orphanReleased, orphanReleased},
+		About: "A slow node leaves a client with two orphans, whose releases do not fit in one write."},
+	{Name: "forged-reply", draw: forgedReply,
+		Goal:  Goal{forged, granted},
+		About: "Two acquires on one connection, each for one of two keys, and one forged or lost reply."},
+	{Name: "unsolicited", draw: unsolicited,
+		Goal:  Goal{injected(fault.Unsolicited), orphanReleased, injected(fault.Unsolicited), orphanReleased},
+		About: "Two unsolicited grants, whose tokens may be new, in use or in the release lane."},
+	{Name: "close", draw: closeAnyTime,
+		Goal:  Goal{closeCalled, indeterminate, indeterminate, closedUnreleased},
+		About: "A client with two callers and capacity for one orphan is closed at any moment; one connection reset."},
+	{Name: "drain", draw: drain,
+		Goal:  Goal{promised, closeCalled, injected(fault.BlackHole), dialed, released, closed},
+		About: "Close waits for a promised release, which may be late, cancelled, repeated or sent to a silent node."},
+
+	{Name: "four-faults-large", Large: true, draw: fourFaultsLarge, Goal: allFourFaults,
+		About: "Like four-faults, but the two callers use separate clients."},
+	{Name: "one-connection", Large: true, draw: oneConnection,
+		Goal:  Goal{injected(fault.ShortWrite), indeterminate, granted},
+		About: "One connection, two acquires: cancelled, reset, or cut at any byte."},
 	{Name: "leader-change", Large: true, draw: leaderChange,
 		Goal:  Goal{granted, steppedDown, granted},
 		About: "Two clients compete for one key and may cancel, and the leader changes once."},
+	{Name: "leader-changes", Large: true, draw: leaderChanges,
+		Goal:  Goal{steppedDown, steppedDown, granted},
+		About: "Two clients compete for one key; two leader changes and a reset."},
 	{Name: "late-grant", Large: true, draw: lateGrant,
 		Goal:  Goal{injected(fault.Unsolicited), orphanReleased, granted},
 		About: "A late or unsolicited grant, callers that cancel, and the release lane."},
 	{Name: "replies", Large: true, draw: replies,
 		Goal:  Goal{forged, granted},
 		About: "Two acquires that may be cancelled, and two forged or lost replies."},
-	{Name: "redirect", draw: redirect,
-		Goal:  Goal{redirected, granted},
-		About: "Two nodes that redirect a client to each other."},
-	{Name: "notices", draw: notices,
-		Goal:  Goal{notified, granted},
-		About: "Two leader notices, right or wrong, and a connection reset."},
-	{Name: "deadlines", draw: deadlines,
-		Goal:  Goal{injected(fault.Deadline), indeterminate, granted},
-		About: "Deadlines that pass at any stage, a wait that ends together with a lease, and a connection reset."},
-	{Name: "reconnects", draw: reconnects,
-		Goal:  Goal{injected(fault.Reset), retriesExhausted, granted},
-		About: "One caller, a faulty handshake, and enough resets to exhaust a release's attempts."},
-	{Name: "leader-changes", Large: true, draw: leaderChanges,
-		Goal:  Goal{steppedDown, steppedDown, granted},
-		About: "Two clients compete for one key; two leader changes and a reset."},
+}
+
+// allFourFaults has a reordering, a lease expiry, a lost reply and a leader change on one path. The lost reply is to a
+// release, which the new leader then answers.
+var allFourFaults = Goal{
+	leads(0), injected(fault.Reorder), expired, granted, injected(fault.DropReply), leads(1), resent,
 }
 
 // IsScope reports whether name identifies one of the Scopes.
@@ -139,6 +167,26 @@ func once(p *builder, faults ...fault.Fault) {
 	}
 }
 
+// onceAnyTime lets the nemesis inject f once, at any point in the workload.
+func onceAnyTime(p *builder, f fault.Fault) {
+	p.Nemesis.Budget = 1
+	p.Nemesis.Every = window(0, time.Minute) // outlasts the workload
+	p.Rates[f] = enabled
+}
+
+// exactly returns a window that contains only d. A wider window would let the event coincide with every timer that
+// fires inside it, which multiplies the number of states.
+func exactly(d time.Duration) cluster.Window { return window(d, d) }
+
+func fourFaults(p *builder) {
+	bounded(p, 2)
+	p.Nodes = 3
+	p.Workload.LeaseMin = 1000 // ends together with the wait, so that a waiter can get an expired lock
+	p.Workload.LeaseMax = 1000
+	onceAnyTime(p, fault.StepDown)
+	once(p, fault.Reorder, fault.DropReply, fault.Forget)
+}
+
 func queue(p *builder) {
 	bounded(p, 3)
 	p.Server.QueueMax = 1
@@ -165,24 +213,43 @@ func leaseExpiry(p *builder) {
 	once(p, fault.Reset)
 }
 
-func closeAnyTime(p *builder) {
+func overtaking(p *builder) {
 	bounded(p, 2)
-	p.Workload.Hold = window(0, 1200*ms)
-	p.Rates[fault.CloseAgain] = enabled
-	p.Nemesis.Budget = 1
-	p.Nemesis.Every = window(0, time.Minute) // outlasts the workload
-	p.Rates[fault.CloseClient] = enabled
-	once(p, fault.Reset, fault.LeftOver)
+	quickRedial(p)
+	p.keys = 2
+	p.Net.Cuts = 2 // after a read's first byte, and before its last
+	p.Rates[fault.Cancel] = enabled
+	p.Rates[fault.Reorder] = enabled
+	p.Rates[fault.HoldReply] = enabled
+	p.Server.HoldReply = window(0, 10*ms)
+	once(p, fault.Split, fault.Join, fault.KeepAlive)
 }
 
 func partialWrite(p *builder) {
 	bounded(p, 2)
+	p.Net.Cuts = 31 // every byte of a write with two acquires, and a sample of the longer handshake
+	once(p, fault.ShortWrite, fault.WriteError, fault.Reset)
+}
+
+// blockingWrites lets one write block. A blocked request hits its own deadline first, while a blocked handshake hits
+// WriteStall.
+func blockingWrites(p *builder) {
+	p.Core.WriteStall = 1750 * ms
+	p.Core.ConnectTimeout = 2 * time.Second
+	p.Core.Backoff = equalBackoffs(800*ms, 800*ms)
+	once(p, fault.ZeroWindow)
+}
+
+func generations(p *builder) {
+	bounded(p, 2)
+	blockingWrites(p)
 	quickRedial(p)
-	p.Nodes = 2
-	p.Net.Cuts = 3
-	p.Nemesis.Budget = 1
-	p.Rates[fault.StepDown] = enabled
-	once(p, fault.ShortWrite, fault.WriteError)
+	p.Core.MaxClosing = 2
+	p.Net.Cuts = 2
+	p.Net.StallMin = 600 * ms // how long a connection lingers
+	p.Net.StallMax = 600 * ms
+	p.Rates[fault.Cancel] = enabled
+	once(p, fault.Linger, fault.Unanswered, fault.Reset)
 }
 
 func handshake(p *builder) {
@@ -199,34 +266,54 @@ func handshake(p *builder) {
 	p.Rates[fault.Greeting] = enabled
 	p.Rates[fault.HideLeader] = enabled
 	p.Rates[fault.Cancel] = enabled
+	once(p, fault.DialHole, fault.LateOpen)
 }
 
-func orphan(p *builder) {
+func reconnects(p *builder) {
+	bounded(p, 1)
+	p.Rounds = 2
+	p.Core.DialTimeout = 400 * ms
+	p.Core.Backoff = equalBackoffs(200*ms, 800*ms)
+	p.Core.Jitter = 0x5eed
+	p.Rates[fault.NoChallenge] = enabled
+	p.Rates[fault.RefuseSecret] = enabled
+	p.Rates[fault.Reset] = enabled
+	p.Budgets[fault.Reset] = 3
+}
+
+func redirect(p *builder) {
+	bounded(p, 1)
+	quickRedial(p)
+	p.Nodes = 3
+	p.Nemesis.Budget = 2
+	p.Rates[fault.StepDown] = enabled
+	p.Rates[fault.StaleLeader] = enabled
+	p.Rates[fault.Notice] = enabled
+}
+
+func notices(p *builder) {
 	bounded(p, 2)
-	p.Rates[fault.Deadline] = enabled
-	p.Workload.Hold = window(100*ms, 110*ms) // ends after the deadline, but within the wait
+	quickRedial(p)
+	p.Nodes = 2
+	p.Nemesis.Budget = 2
+	p.Rates[fault.WrongNotice] = enabled
 	once(p, fault.Reset)
 }
 
-func forgedReply(p *builder) {
+func deadlines(p *builder) {
 	bounded(p, 2)
-	quickRedial(p)
-	p.Rates[fault.Tamper] = enabled
-	p.Budgets[fault.Tamper] = 1
-}
-
-func twoKeys(p *builder) {
-	forgedReply(p)
-	p.keys = 2
-}
-
-func overtaking(p *builder) {
-	bounded(p, 2)
-	p.keys = 2
-	p.Rates[fault.Cancel] = enabled
-	p.Rates[fault.Reorder] = enabled
-	p.Rates[fault.HoldReply] = enabled
-	p.Server.HoldReply = window(0, 10*ms)
+	p.Workload.Think = window(0, 1200*ms)
+	p.Workload.LeaseMin = 1000
+	p.Workload.LeaseMax = 1000
+	p.Workload.WaitWithDeadline = 3000
+	p.Workload.Deadline = 1600 * ms // leaves time for a wait of one second and the grace period
+	p.Workload.CancelIn = window(1600*ms, 1610*ms)
+	p.Net.Cuts = 2
+	p.Net.StallMin = 1800 * ms // outlasts the deadline
+	p.Net.StallMax = 1800 * ms
+	p.Rates[fault.Deadline] = enabled
+	p.Rates[fault.Forget] = enabled
+	once(p, fault.Cancel, fault.ZeroWindow, fault.StallWrote, fault.Reset)
 }
 
 func overdue(p *builder) {
@@ -237,16 +324,108 @@ func overdue(p *builder) {
 	p.Server.HoldReply = window(0, 3*time.Second) // outlasts a wait, the grace period and ReplyStall
 }
 
-func oneConnection(p *builder) {
-	bounded(p, 2)
-	p.Rates[fault.Cancel] = enabled
-	p.Net.Cuts = 31 // every byte of a write with two acquires, and a sample of the longer handshake
+func releases(p *builder) {
+	bounded(p, 1)
+	quickRedial(p)
+	p.Core.MaxReleases = 1 // The first call uses the held grant's capacity, so the third is refused.
+	p.Workload.JoinsMax = 2
+	p.Net.Cuts = 2
+	p.Rates[fault.JoinRelease] = enabled
+	p.Rates[fault.CancelRelease] = enabled
+	p.Budgets[fault.CancelRelease] = 2
+	once(p, fault.ReleaseAgain, fault.LateCancel, fault.DropReply, fault.ZeroWindow)
+}
 
-	// A blocked request write hits the request's deadline first, while a blocked handshake write hits WriteStall.
-	p.Core.WriteStall = 1750 * ms
-	p.Core.ConnectTimeout = 2 * time.Second
-	p.Core.Backoff = equalBackoffs(800*ms, 800*ms)
-	once(p, fault.Reset, fault.ShortWrite, fault.WriteError, fault.ZeroWindow)
+func fullTables(p *builder) {
+	bounded(p, 2)
+	p.keys = 2
+	p.Core.MaxAcquires = 1
+	p.Core.MaxHeld = 1
+	p.Core.MaxReleases = 1
+	p.Workload.Think = window(0, 2200*ms) // ends before or after the other caller's lease
+	p.Server.HoldReply = exactly(100 * ms)
+	once(p, fault.Deadline, fault.HoldReply, fault.ReleaseAgain, fault.Forget)
+}
+
+func orphan(p *builder) {
+	bounded(p, 2)
+	p.Core.LaneTimeout = time.Second // ends before a silent connection is closed
+	p.Rates[fault.Deadline] = enabled
+	p.Workload.Hold = window(100*ms, 110*ms) // ends after the deadline, but within the wait
+	once(p, fault.Reset, fault.IgnoreInput, fault.BlackHole)
+}
+
+func lane(p *builder) {
+	bounded(p, 2)
+	p.keys = 2
+	p.keyName = func(i int) string { return padded(shortKey(i), wire03.MaxKey) }
+	p.Core.MaxWrite = 256 // one frame with such a key
+	p.Rates[fault.Deadline] = enabled
+	p.Rates[fault.HoldReply] = enabled
+
+	// A held reply to a release is overdue after 500 ms and missing after 650 ms. It still arrives in time if the node
+	// answers the other caller's release at 600 ms, which extends the limit.
+	p.Server.HoldReply = exactly(700 * ms)
+	p.Core.ReplyStall = 150 * ms
+	p.Core.ReplyStallMax = 2 * time.Second
+	p.Workload.Hold = window(600*ms, 610*ms)
+}
+
+func forgedReply(p *builder) {
+	bounded(p, 2)
+	quickRedial(p)
+	p.keys = 2
+	p.Core.MaxHeld = 1 // The second grant evicts the first, which a node may then repeat.
+	once(p, fault.Tamper)
+}
+
+func unsolicited(p *builder) {
+	bounded(p, 1)
+	p.Core.Backoff.Broken = backoff(10, 10) // The second grant can then arrive on the next connection.
+	p.Core.LaneTimeout = time.Second
+	p.Nemesis.Budget = 2
+	p.Rates[fault.Unsolicited] = enabled
+	p.Server.HoldReply = exactly(1600 * ms) // outlasts the grace period and ReplyStall
+	once(p, fault.HoldReply)
+}
+
+// closing lets the nemesis close the client, whose callers may have promised to release their grants.
+func closing(p *builder) {
+	p.Workload.Hold = window(0, 1200*ms) // ends before or after CloseGrace
+	p.Workload.Promises = enabled
+	onceAnyTime(p, fault.CloseClient)
+}
+
+func closeAnyTime(p *builder) {
+	bounded(p, 2)
+	closing(p)
+	p.keys = 2
+	p.Core.MaxLane = 1
+	once(p, fault.Reset, fault.LeftOver)
+}
+
+func drain(p *builder) {
+	bounded(p, 1)
+	closing(p)
+	quickRedial(p)
+	p.Nodes = 2
+	p.Core.Backoff.Lost = backoff(10, 400) // leaves time to fail over within CloseGrace
+	p.Rates[fault.CloseAgain] = enabled
+	once(p, fault.CallAfterClose, fault.ReleaseAgain, fault.CancelRelease)
+	once(p, fault.BlackHole, fault.NoChallenge, fault.DropReply)
+}
+
+func fourFaultsLarge(p *builder) {
+	fourFaults(p)
+	p.Clients = 2
+	p.Callers = 1
+	p.Core.Backoff = equalBackoffs(600*ms, 600*ms) // two dials per request
+}
+
+func oneConnection(p *builder) {
+	partialWrite(p)
+	blockingWrites(p)
+	p.Rates[fault.Cancel] = enabled
 }
 
 func leaderChange(p *builder) {
@@ -282,44 +461,4 @@ func replies(p *builder) {
 	p.Rates[fault.Cancel] = enabled
 	p.Rates[fault.Tamper] = enabled
 	p.Budgets[fault.Tamper] = 2
-}
-
-func redirect(p *builder) {
-	bounded(p, 2)
-	quickRedial(p)
-	p.Nodes = 2
-	p.Nemesis.Budget = 2
-	p.Rates[fault.StepDown] = enabled
-	p.Rates[fault.Forget] = enabled
-	p.Rates[fault.StaleLeader] = enabled
-	p.Rates[fault.Notice] = enabled
-}
-
-func notices(p *builder) {
-	bounded(p, 2)
-	quickRedial(p)
-	p.Nodes = 2
-	p.Rates[fault.Cancel] = enabled
-	p.Nemesis.Budget = 2
-	p.Rates[fault.WrongNotice] = enabled
-	once(p, fault.Reset)
-}
-
-func deadlines(p *builder) {
-	bounded(p, 2)
-	p.Rates[fault.Deadline] = enabled
-	p.Rates[fault.Forget] = enabled
-	p.Workload.LeaseMin = 1000
-	p.Workload.LeaseMax = 1000
-	once(p, fault.Reset)
-}
-
-func reconnects(p *builder) {
-	bounded(p, 1)
-	p.Rounds = 2
-	p.Rates[fault.NoChallenge] = enabled
-	p.Rates[fault.RefuseSecret] = enabled
-	p.Core.DialTimeout = 400 * ms
-	p.Rates[fault.Reset] = enabled
-	p.Budgets[fault.Reset] = 3
 }

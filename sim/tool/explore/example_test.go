@@ -9,7 +9,7 @@ import (
 )
 
 func Example() {
-	report, err := explore.Run(nil, sim.Spec{Scenario: "overtaking"}, explore.Options{})
+	report, err := explore.Run(nil, sim.Spec{Scenario: "waiters"}, explore.Options{})
 	if err != nil {
 		log.Fatal(err)
 	}

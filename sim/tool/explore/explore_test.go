@@ -59,6 +59,8 @@ func small(t *testing.T, name string) *cluster.Params {
 		p.Clients = 1
 	case "late-grant", "partial-write", "orphan", "forged-reply":
 		p.Callers = 1
+	case "overtaking":
+		p.Rates[fault.Split], p.Rates[fault.Join], p.Rates[fault.KeepAlive] = 0, 0, 0
 	case "leader-change", "leader-changes":
 		p.Nemesis.Budget = 0
 	}
