@@ -37,7 +37,8 @@
 //   - The first mutates each state field and checks that copies and fingerprints reflect the change, unless a struct
 //     tag explains why the field is exempt (see package state). It covers only this module's core.
 //   - The second checks that states with equal fingerprints have equal successors and verdicts, even for buggy cores.
-//     This also ensures that the report does not depend on which of two such states is visited first.
+//     This also ensures that the report does not depend on which of two such states is visited first. The weekly CI
+//     suite runs it on every state of the default scopes.
 //
 // # Search order
 //

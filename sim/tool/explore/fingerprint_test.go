@@ -32,7 +32,7 @@ import (
 // a number of them that depends on its order.
 
 var (
-	statesMax = flag.Int("states", 0, "search every scope up to so many states, instead of the default")
+	statesMax = flag.Int("large-states", 0, "search each large scope up to this many states, and the others completely")
 	salts     = flag.Int("salts", 1, "erratic cores for each scope")
 	paths     = flag.Int("paths", 0, "random paths through each scope for each of them, instead of the default")
 )
@@ -53,9 +53,13 @@ func TestRevisitedStatesHaveEqualSuccessors(t *testing.T) {
 	for _, name := range Scopes() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			limit := cmp.Or(*statesMax, 3000)
+			if *statesMax > 0 && !IsLarge(name) {
+				limit = math.MaxInt
+			}
 			for _, checks := range bothFingerprints {
 				a := newAudit(t, core.Default, scopeParams(t, name), checks)
-				a.search(cmp.Or(*statesMax, 3000))
+				a.search(limit)
 				t.Logf("%v: %d states, %d revisits", checks, len(a.seen), a.revisits)
 				require.NotZero(t, a.revisits)
 			}
@@ -260,14 +264,11 @@ func (a *audit) visit(n *node, path *trail, steps int64) (isNew bool) {
 	return false
 }
 
-// successorsMax limits the transitions that are compared, since one step can forge thousands of replies.
-const successorsMax = 100
-
 // successors returns a hash of all that the search learns from the transitions of n.
 func (a *audit) successors(n *node) uint64 {
 	var e state.Encoder
 	var choices choice.Odometer
-	for count := 0; count < successorsMax && choices.Next(); count++ {
+	for choices.Next() {
 		stepped := step(n, a.next, &choices)
 		if f := a.next.cluster.Failures(); f != nil {
 			e.Bytes([]byte(f[0].Property))
