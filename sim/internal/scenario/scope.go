@@ -114,6 +114,10 @@ func IsScope(name string) bool {
 // enabled is the probability of a fault in a scope. Any nonzero value would do: the search takes both branches.
 const enabled = choice.ProbOne / 2
 
+// everyByte is the number of cuts that covers each byte of a write with two acquires. The handshake is longer, so it is
+// only sampled.
+const everyByte = 31
+
 // bounded configures one node and one client without faults. Each caller makes one acquire.
 func bounded(p *builder, callers int) {
 	p.Nodes = 1
@@ -227,8 +231,14 @@ func overtaking(p *builder) {
 
 func partialWrite(p *builder) {
 	bounded(p, 2)
-	p.Net.Cuts = 31 // every byte of a write with two acquires, and a sample of the longer handshake
+	p.Net.Cuts = everyByte
 	once(p, fault.ShortWrite, fault.WriteError, fault.Reset)
+
+	// A frame that moves to a later connection must carry the remaining wait, rounded up: two seconds, and then one.
+	p.Workload.WaitsMin = 1200
+	p.Workload.LeaseMin = 3000
+	p.Workload.LeaseMax = 3000
+	p.Core.Backoff = equalBackoffs(600*ms, 600*ms)
 }
 
 // blockingWrites lets one write block. A blocked request hits its own deadline first, while a blocked handshake hits
@@ -274,6 +284,7 @@ func reconnects(p *builder) {
 	p.Rounds = 2
 	p.Core.DialTimeout = 400 * ms
 	p.Core.Backoff = equalBackoffs(200*ms, 800*ms)
+	p.Core.Backoff.Auth = backoff(900, 900)
 	p.Core.Jitter = 0x5eed
 	p.Rates[fault.NoChallenge] = enabled
 	p.Rates[fault.RefuseSecret] = enabled
@@ -306,11 +317,11 @@ func deadlines(p *builder) {
 	p.Workload.LeaseMin = 1000
 	p.Workload.LeaseMax = 1000
 	p.Workload.WaitWithDeadline = 3000
-	p.Workload.Deadline = 1600 * ms // leaves time for a wait of one second and the grace period
-	p.Workload.CancelIn = window(1600*ms, 1610*ms)
+	p.Workload.Deadline = 2100 * ms // fits a wait of two seconds, but only one with the grace period
+	p.Workload.CancelIn = window(2100*ms, 2110*ms)
 	p.Net.Cuts = 2
-	p.Net.StallMin = 1800 * ms // outlasts the deadline
-	p.Net.StallMax = 1800 * ms
+	p.Net.StallMin = 2300 * ms // outlasts the deadline
+	p.Net.StallMax = 2300 * ms
 	p.Rates[fault.Deadline] = enabled
 	p.Rates[fault.Forget] = enabled
 	once(p, fault.Cancel, fault.ZeroWindow, fault.StallWrote, fault.Reset)
@@ -363,11 +374,11 @@ func lane(p *builder) {
 	p.Rates[fault.Deadline] = enabled
 	p.Rates[fault.HoldReply] = enabled
 
-	// A held reply to a release is overdue after 500 ms and missing after 650 ms. It still arrives in time if the node
-	// answers the other caller's release at 600 ms, which extends the limit.
+	// A held reply to a release is overdue after 500 ms and missing after 650 ms. If the node answers the other caller's
+	// release at 600 ms, the client waits longer, until it reaches ReplyStallMax.
 	p.Server.HoldReply = exactly(700 * ms)
 	p.Core.ReplyStall = 150 * ms
-	p.Core.ReplyStallMax = 2 * time.Second
+	p.Core.ReplyStallMax = 175 * ms
 	p.Workload.Hold = window(600*ms, 610*ms)
 }
 
@@ -423,9 +434,11 @@ func fourFaultsLarge(p *builder) {
 }
 
 func oneConnection(p *builder) {
-	partialWrite(p)
+	bounded(p, 2)
 	blockingWrites(p)
+	p.Net.Cuts = everyByte
 	p.Rates[fault.Cancel] = enabled
+	once(p, fault.ShortWrite, fault.WriteError, fault.Reset)
 }
 
 func leaderChange(p *builder) {
