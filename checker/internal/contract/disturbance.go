@@ -30,14 +30,16 @@ import (
 // client causes itself, such as closing a connection, do not count. Otherwise a buggy client could avoid the check
 // forever by causing one disturbance after another.
 type disturbance struct {
-	latest   facts.Moment `state:"neutral: its order is encoded"` // the latest disturbance
-	warning  facts.Moment // the latest disturbance, "notice" or "busy"; any of these may delay new calls
-	external facts.Moment `state:"unused: slack"` // the latest disturbance not caused by the client itself
+	latest  facts.Moment `state:"neutral: its order is encoded"` // the latest disturbance
+	warning facts.Moment // the latest disturbance, "notice" or "busy"; any of these may delay new calls
+
+	// external is the latest disturbance not caused by the client itself.
+	external facts.Moment `state:"neutral: without slack, it matters for one step"`
 
 	// If the latest external disturbance is a fatal frame, fatalOn is its connection and beforeFatal is the previous
 	// external disturbance.
-	fatalOn     trace.ConnID `state:"unused: slack"`
-	beforeFatal facts.Moment `state:"unused: slack"`
+	fatalOn     trace.ConnID `state:"neutral: without slack, it matters for one step"`
+	beforeFatal facts.Moment `state:"neutral: without slack, it matters for one step"`
 
 	unstable   bool         // the client has not yet recovered from the latest disturbance
 	stableFrom facts.Moment `state:"neutral: its order is encoded"` // when the client last became stable

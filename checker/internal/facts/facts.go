@@ -169,8 +169,10 @@ type Call struct {
 
 	Start       Moment
 	Deadline    Moment // the caller's deadline, or Never
-	ChangedAt   Moment `state:"unused: slack"` // when the call entered its current stage
 	CancelledAt Moment `state:"unused: slack"`
+
+	// ChangedAt is when the call entered its current stage.
+	ChangedAt Moment `state:"neutral: without slack, it matters for one step"`
 
 	// These fields describe the call's latest request. Conn is the connection it was written on, or 0 if nothing was
 	// written yet. WireWait is the wait time sent to the server, and ReplyDue is when that wait expires.

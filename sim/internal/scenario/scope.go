@@ -40,7 +40,7 @@ var Scopes = [...]Scenario{
 		About: "A write blocks, callers cancel, and the old connection is still closing when the next one opens."},
 	{Name: "handshake", draw: handshake,
 		Goal:  Goal{injected(fault.BadChallenge), dialed, granted},
-		About: "An unanswered dial, a late, missing or malformed challenge, a rejected secret, and a follower."},
+		About: "An unanswered dial; a late, split, missing or malformed challenge; a rejected secret; a follower."},
 	{Name: "reconnects", draw: reconnects,
 		Goal:  Goal{injected(fault.Reset), retriesExhausted, granted},
 		About: "One caller, a faulty handshake, growing backoffs, and enough resets to exhaust a release's attempts."},
@@ -58,7 +58,7 @@ var Scopes = [...]Scenario{
 		About: "Replies that are on time, overdue or too late, with a heartbeat on a waiter's connection."},
 	{Name: "releases", draw: releases,
 		Goal:  Goal{injected(fault.JoinRelease), injected(fault.CancelRelease), injected(fault.DropReply), resent},
-		About: "One grant is released up to three times concurrently, and the calls are cancelled at any stage."},
+		About: "Up to three calls share the release of one grant, and they are cancelled at any stage."},
 	{Name: "full-tables", draw: fullTables,
 		Goal:  Goal{indeterminate, refusedAsFull},
 		About: "Two callers share a client that has capacity for one acquire, one held grant and one other release."},
@@ -206,6 +206,10 @@ func waiters(p *builder) {
 	p.Workload.LeaseMin = 3000
 	p.Workload.LeaseMax = 3000
 	p.Workload.Hold = window(0, 2200*ms) // ends before, between or after the waits
+
+	// With a late reply, one of three different timers fires, so their order matters.
+	p.Server.HoldReply = exactly(700 * ms)
+	once(p, fault.HoldReply)
 }
 
 func leaseExpiry(p *builder) {
@@ -277,6 +281,11 @@ func handshake(p *builder) {
 	p.Rates[fault.HideLeader] = enabled
 	p.Rates[fault.Cancel] = enabled
 	once(p, fault.DialHole, fault.LateOpen)
+
+	// A frame can arrive in three parts, and its connection can end before the last one.
+	p.Net.Cuts = 2
+	p.Rates[fault.Split] = enabled
+	p.Budgets[fault.Split] = 2
 }
 
 func reconnects(p *builder) {
@@ -338,7 +347,7 @@ func overdue(p *builder) {
 func releases(p *builder) {
 	bounded(p, 1)
 	quickRedial(p)
-	p.Core.MaxReleases = 1 // The first call uses the held grant's capacity, so the third is refused.
+	p.Core.MaxReleases = 2 // A third call fits only the first time, when one call uses the held grant's capacity.
 	p.Workload.JoinsMax = 2
 	p.Net.Cuts = 2
 	p.Rates[fault.JoinRelease] = enabled

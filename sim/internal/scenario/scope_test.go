@@ -118,7 +118,7 @@ func TestScopesReachTheirSituations(t *testing.T) {
 		{"overdue", "acquire-queued timer-fired leader-check timed-out"},
 		{"overdue", "server.hold-reply indeterminate lock-freed"},
 		{"releases", "release-called release-called cancel-called indeterminate released"},
-		{"releases", "release-called release-called release-called not-sent"},
+		{"releases", "release-called release-called release-called release-called not-sent"},
 		{"releases", "server.drop-reply conn-ended cancel-called indeterminate"},
 		{"full-tables", "granted granted release-called release-called not-sent"},
 		{"orphan", "acquire-queued indeterminate release-called lock-granted"},
