@@ -82,7 +82,7 @@ var Scopes = [...]Scenario{
 		About: "Close waits for a promised release, which may be late, cancelled, repeated or sent to a silent node."},
 
 	{Name: "four-faults-large", Large: true, draw: fourFaultsLarge, Goal: allFourFaults,
-		About: "Like four-faults, but the two callers use separate clients."},
+		About: "Like four-faults, but with two clients, and the leader changes only after the first second."},
 	{Name: "one-connection", Large: true, draw: oneConnection,
 		Goal:  Goal{injected(fault.ShortWrite), indeterminate, granted},
 		About: "One connection, two acquires: cancelled, reset, or cut at any byte."},
@@ -439,7 +439,10 @@ func fourFaultsLarge(p *builder) {
 	fourFaults(p)
 	p.Clients = 2
 	p.Callers = 1
-	p.Core.Backoff = equalBackoffs(600*ms, 600*ms) // two dials per request
+
+	// If the leader could change while both clients are still connecting, the search would take more than ten
+	// CPU-minutes. leader-changes covers that case on two nodes.
+	p.Nemesis.Every.Min = time.Second
 }
 
 func oneConnection(p *builder) {
