@@ -14,6 +14,7 @@ import (
 
 	"ticketing/model/rule"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/explore"
 )
 
 // packageDir is the directory of this package, relative to the module root.
@@ -50,6 +51,9 @@ type mutant struct {
 	files   map[string]string // mutated files by path; used instead of changes for edits outside function bodies
 	err     error             // why the mutant does not apply or compile
 }
+
+// verifiable returns the invariant in x's label. The set is empty if there is none, or if only a sweep can verify it.
+func (x *mutant) verifiable() rule.Set { return rule.SetOf(x.invariant) &^ explore.CannotFail }
 
 // An origin is the file and line where a mutant is defined or listed.
 type origin struct {

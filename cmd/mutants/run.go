@@ -17,12 +17,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ticketing/cmd/mutants/internal/job"
-	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
-	"ticketing/sim/tool/explore"
 )
 
 // selects reports whether m should be run. The caller must already have applied the --only filter.
@@ -240,7 +238,7 @@ func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *res
 		return notRun, errors.New("only the core can be model-checked")
 	}
 	j := job.Job{Spec: sim.Spec{Scenario: r.scope}, Explore: true}
-	labeled := spec.Checks(rule.SetOf(r.invariant) &^ explore.CannotFail)
+	labeled := spec.Checks(r.verifiable())
 	for _, j.Checks = range slices.Compact([]spec.Checks{labeled, cmp.Or(r.checks, labeled)}) {
 		kill, seconds, err := mutated.runWorker(ctx, id, j)
 		if err != nil {

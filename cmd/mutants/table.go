@@ -76,7 +76,7 @@ func (t *table) verdict() error {
 
 // shortfalls checks the results against the following requirements and returns a message for each failure:
 //
-//   - When the model checker kills a mutant, it must report the invariant named in the mutant's label.
+//   - When the model checker kills a mutant, it must report the labeled invariant, if it can verify that one.
 //   - Mutants labeled "legal" must pass.
 //   - Without --checks, all other mutants must be killed, except for known survivors.
 //   - With --checks, at least --min percent of the mutants must be killed.
@@ -85,7 +85,7 @@ func (t *table) verdict() error {
 func (t *table) shortfalls() (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	for _, r := range t.rows {
-		if r.outcome == killedByExplore && r.invariant != "" && !r.killedAsLabeled() {
+		if r.outcome == killedByExplore && r.verifiable() != 0 && !r.killedAsLabeled() {
 			add("%s was not reported as %s", r.name, r.invariant)
 		}
 		if r.isFalseAlarm() {
