@@ -61,7 +61,7 @@ jobs:
           overwrite: true # a rerun replaces the artifact
   explore:
     runs-on: ubuntu-24.04
-    timeout-minutes: 40
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
