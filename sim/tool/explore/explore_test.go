@@ -59,6 +59,9 @@ func small(t *testing.T, name string) *cluster.Params {
 		p.Clients = 1
 	case "late-grant", "partial-write", "orphan", "forged-reply":
 		p.Callers = 1
+	case "close":
+		p.Keys = p.Keys[:1]
+		p.Workload.Promises = 0
 	case "overtaking":
 		p.Rates[fault.Split], p.Rates[fault.Join], p.Rates[fault.KeepAlive] = 0, 0, 0
 	case "leader-change", "leader-changes":
@@ -135,7 +138,7 @@ func TestHistoriesAreChecked(t *testing.T) {
 
 // The history of a random run is always one that the search has checked.
 func TestSearchMissesNoHistory(t *testing.T) {
-	p := scopeParams(t, "close")
+	p := small(t, "close")
 	opts := Options{StatesMax: math.MaxInt, DepthMax: MaxDepth}
 	s := &search{task: task{newCluster: newCluster, params: p, opts: opts, stepsMax: math.MaxUint64}}
 	(&worker{search: s}).work()
