@@ -293,7 +293,7 @@ func reconnects(p *builder) {
 	p.Rounds = 2
 	p.Core.DialTimeout = 400 * ms
 	p.Core.Backoff = equalBackoffs(200*ms, 800*ms)
-	p.Core.Backoff.Auth = backoff(900, 900)
+	p.Core.Backoff.Auth = backoff(900, 900) // exceeds the others, so that using the wrong backoff is visible
 	p.Core.Jitter = 0x5eed
 	p.Rates[fault.NoChallenge] = enabled
 	p.Rates[fault.RefuseSecret] = enabled
@@ -326,7 +326,7 @@ func deadlines(p *builder) {
 	p.Workload.LeaseMin = 1000
 	p.Workload.LeaseMax = 1000
 	p.Workload.WaitWithDeadline = 3000
-	p.Workload.Deadline = 2100 * ms // fits a wait of two seconds, but only one with the grace period
+	p.Workload.Deadline = 2100 * ms // caps the wait at one second, or at two if a bug ignores the grace period
 	p.Workload.CancelIn = window(2100*ms, 2110*ms)
 	p.Net.Cuts = 2
 	p.Net.StallMin = 2300 * ms // outlasts the deadline
@@ -379,7 +379,7 @@ func lane(p *builder) {
 	bounded(p, 2)
 	p.keys = 2
 	p.keyName = func(i int) string { return padded(shortKey(i), wire03.MaxKey) }
-	p.Core.MaxWrite = 256 // one frame with such a key
+	p.Core.MaxWrite = 256 // fits only one frame with a key of the maximum length
 	p.Rates[fault.Deadline] = enabled
 	p.Rates[fault.HoldReply] = enabled
 
