@@ -159,6 +159,7 @@ func load(ctx context.Context, pkg string, code []byte, env []string) (*adapter.
 		Name:      pkg,
 		Sandboxed: true,
 		Build:     p.hash,
+		GoVersion: goVersion(code),
 		Cost:      100,
 		WallClock: true,
 		Guest:     true,
@@ -171,4 +172,17 @@ func load(ctx context.Context, pkg string, code []byte, env []string) (*adapter.
 			return withPauses(p.traits)
 		},
 	}, nil
+}
+
+// goVersion returns the Go release that the linker recorded in a module's "producers" section, or "" if there is none.
+func goVersion(code []byte) string {
+	const header = "\x09producers\x02\x08language\x01\x02Go" // the section's name and the start of its first field
+	all, _ := cutSections(code)
+	for _, s := range all {
+		if rest, ok := bytes.CutPrefix(s.data, []byte(header)); ok {
+			version, _, _ := cutSized(rest)
+			return string(version)
+		}
+	}
+	return ""
 }
