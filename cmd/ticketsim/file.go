@@ -26,7 +26,8 @@ func readFile(name string, limit int64) ([]byte, error) {
 // walkFiles calls visit for every file under the directory root, in lexical order, and stops at the first error.
 //
 // Unlike [filepath.WalkDir], it follows symbolic links. It enters each directory only once, which also breaks cycles. A
-// broken link is an error, because its target may have held files that the caller needs.
+// broken link is an error, because its target may have held files that the caller needs. It skips hidden entries,
+// such as a volume's snapshots, and lost+found.
 func walkFiles(root string, visit func(file string) error) error {
 	var entered []fs.FileInfo
 	var walk func(name string) error
@@ -50,8 +51,11 @@ func walkFiles(root string, visit func(file string) error) error {
 			return err
 		}
 		for _, entry := range entries {
+			if strings.HasPrefix(entry.Name(), ".") || entry.Name() == "lost+found" {
+				continue
+			}
 			next := walk
-			if entry.Type().IsRegular() { // A running sweep's temporary files can vanish before os.Stat sees them.
+			if entry.Type().IsRegular() { // A running sweep can remove an old result file before os.Stat sees it.
 				next = visit
 			}
 			if err := next(filepath.Join(name, entry.Name())); err != nil {
