@@ -24,9 +24,9 @@ const (
 	Accepted   Decision = "accepted"   // the failure is a known violation
 )
 
-// Decide determines whether f counts as a failure in a run configured by s. The checkers report everything they
-// observe, and all commands rely on Decide to filter those reports.
-func Decide(f *trace.Failure, s Spec) Decision {
+// Decide determines whether f counts as a failure in a run configured by s, given a list of known violations. The
+// checkers report everything they observe, and all commands rely on Decide to filter those reports.
+func Decide(f *trace.Failure, s Spec, known spec.Known) Decision {
 	violated := spec.Checks(f.Rules)
 	if property.OfHistory(f.Property) {
 		violated = spec.CheckLinearizability
@@ -42,7 +42,7 @@ func Decide(f *trace.Failure, s Spec) Decision {
 		return Unselected
 	case f.AfterServerFault && needsCorrectServer(f.Property, selected):
 		return Exempt
-	case s.Known.Accepts(f.ID()):
+	case known.Accepts(f.ID()):
 		return Accepted
 	}
 	return Counts
@@ -85,9 +85,9 @@ func (v Verdict) Compare(other Verdict) int {
 
 // Decisive returns the failure that determines a run's verdict. It filters the failures with [Decide] and picks the
 // most severe one, preferring the first in case of a tie. It returns nil if all failures are filtered out.
-func Decisive(failures []*trace.Failure, s Spec) (decisive *trace.Failure) {
+func Decisive(failures []*trace.Failure, s Spec, known spec.Known) (decisive *trace.Failure) {
 	for _, f := range failures {
-		if Decide(f, s) == Counts && (decisive == nil || VerdictOf(f).Compare(VerdictOf(decisive)) < 0) {
+		if Decide(f, s, known) == Counts && (decisive == nil || VerdictOf(f).Compare(VerdictOf(decisive)) < 0) {
 			decisive = f
 		}
 	}

@@ -66,18 +66,18 @@ func TestDecide(t *testing.T) {
 		for checks, wants := range byChecks {
 			for i, want := range wants {
 				f := &trace.Failure{Property: id, Rules: rule.SetOf(id), AfterServerFault: i >= 2}
-				s := Spec{Scenario: "calm", Checks: checks, Known: spec.Known(id + ":another-symptom")}
+				s, known := Spec{Scenario: "calm", Checks: checks}, spec.Known(id+":another-symptom")
 				if i%2 == 1 {
-					s.Known = spec.Known(id)
+					known = spec.Known(id)
 				}
 				name := fmt.Sprintf("%s, checks %v, case %d", id, checks, i)
-				assert.Equal(t, want, Decide(f, s), name)
+				assert.Equal(t, want, Decide(f, s, known), name)
 
 				s.Scenario = "token-from-backup"
 				if id == rule.TokenGrows {
 					want = Expected
 				}
-				assert.Equal(t, want, Decide(f, s), name)
+				assert.Equal(t, want, Decide(f, s, known), name)
 			}
 		}
 	}
@@ -85,38 +85,37 @@ func TestDecide(t *testing.T) {
 
 func TestDecideWithSeveralRules(t *testing.T) {
 	f := &trace.Failure{Property: "moved", Rules: rule.Moved.Set() | rule.Paced.Set()}
-	require.Equal(t, Counts, Decide(f, Spec{Checks: checksOf(t, "paced")}))
-	require.Equal(t, Counts, Decide(f, Spec{Known: "paced"}))
-	require.Equal(t, Accepted, Decide(f, Spec{Checks: checksOf(t, "paced"), Known: "moved"}))
+	require.Equal(t, Counts, Decide(f, Spec{Checks: checksOf(t, "paced")}, ""))
+	require.Equal(t, Counts, Decide(f, Spec{}, "paced"))
+	require.Equal(t, Accepted, Decide(f, Spec{Checks: checksOf(t, "paced")}, "moved"))
 
 	f.AfterServerFault = true
-	require.Equal(t, Counts, Decide(f, Spec{}))
-	require.Equal(t, Exempt, Decide(f, Spec{Checks: checksOf(t, "moved")}))
+	require.Equal(t, Counts, Decide(f, Spec{}, ""))
+	require.Equal(t, Exempt, Decide(f, Spec{Checks: checksOf(t, "moved")}, ""))
 }
 
 func TestMostSevereFailureDecides(t *testing.T) {
 	for _, c := range []struct {
-		failures, want    string
-		fails, incomplete bool
+		failures, want string
+		fails          bool
 	}{
-		{"", "pass", false, false},
-		{"leak", "pass", false, false},
-		{"leak a-token", "a-token", false, false},
-		{"a-lease", "a-lease", true, true},
-		{"a-token steps", "steps", true, true},
-		{"a-token panic overlap", "panic", true, false},
-		{"leak steps internal-error", "internal-error", true, true},
-		{"self-test overlap", "overlap", true, true},
+		{"", "pass", false},
+		{"leak", "pass", false},
+		{"leak a-token", "a-token", false},
+		{"a-lease", "a-lease", true},
+		{"a-token steps", "steps", true},
+		{"a-token panic overlap", "panic", true},
+		{"leak steps internal-error", "internal-error", true},
+		{"self-test overlap", "overlap", true},
 	} {
 		var failures []*trace.Failure
 		for id := range strings.FieldsSeq(c.failures) {
 			failures = append(failures, &trace.Failure{Property: id})
 		}
-		res := Result{Spec: Spec{Scenario: "token-from-backup", Known: "leak"}}
-		res.decide(failures)
+		res := Result{Spec: Spec{Scenario: "token-from-backup"}}
+		res.decide(failures, "leak")
 		assert.Equal(t, c.want, res.ID(), c.failures)
 		assert.Equal(t, c.fails, res.Fails(), c.failures)
-		assert.Equal(t, c.incomplete, res.Incomplete, c.failures)
 	}
 }
 

@@ -90,8 +90,8 @@ func (r *Result) CloneInterval() int64 { return r.Steps/copiesPerRun + 1 }
 //   - a run of the default scenario mix
 //   - a run of the same scenario as the original
 //   - a run that is stopped halfway, leaving entries in the clients' tables
-func runPredecessor(r *Runner, _ *Config, first *Result, i int) error {
-	c := Config{Spec: first.Spec, StepsMax: comparedSteps}
+func runPredecessor(r *Runner, again *Config, first *Result, i int) error {
+	c := Config{Spec: first.Spec, Known: again.Known, StepsMax: comparedSteps}
 	switch i % 3 {
 	case 0:
 		c.Scenario = spec.Mix
@@ -152,7 +152,8 @@ func (r *Runner) runBaseline(seed uint64, c Config) (b baseline, err error) {
 	}
 	c.Repeat = false
 	c.FailFast = true
-	b.config = Config{Spec: c.Spec, FailFast: true, StepsMax: min(comparedSteps, cmp.Or(c.StepsMax, comparedSteps))}
+	stepsMax := min(comparedSteps, cmp.Or(c.StepsMax, comparedSteps))
+	b.config = Config{Spec: c.Spec, Known: c.Known, FailFast: true, StepsMax: stepsMax}
 
 	recorder := choice.Recorder{Source: c.Source}
 	c.Source = &recorder

@@ -12,6 +12,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/property"
+	"ticketing/sim/spec"
 	"ticketing/sim/summary"
 )
 
@@ -34,12 +35,12 @@ type Result struct {
 	// Log is set only if the verdict is Violation and the client implements [adapter.Logger], as guests and drivers do.
 	Log *Log `json:"log,omitempty"`
 	// Violations lists the [trace.Failure.ID] of each violation that fails the run (see [Decide]) or matches
-	// Spec.Known. Violations found during the run come first, in chronological order, followed by the linearizability
+	// Config.Known. Violations found during the run come first, in chronological order, followed by the linearizability
 	// checker's findings.
 	Violations []string `json:"violations,omitempty"`
-	// Incomplete reports whether the run ended early or failed for a reason other than a violation. An incomplete run
-	// cannot pass, even if all its Violations are later added to Spec.Known.
-	Incomplete bool `json:"incomplete,omitempty"`
+	// Known holds the entries of Config.Known that another run needs to reach the same verdict: those that accepted one
+	// of Violations, or all of them if a crash left no record of the violations.
+	Known spec.Known `json:"known,omitempty"`
 
 	At    trace.Time `json:"at_ns"`      // simulated time of the failure, or of the end of the run
 	Step  int64      `json:"step"`       // step of the failure, or the last step
@@ -64,7 +65,7 @@ func (r *Result) ID() string { return cmp.Or(trace.JoinID(r.Property, r.Symptom)
 // Fails reports whether r counts as a failure. Every verdict other than [Pass] is a failure, with one exception: if the
 // scenario makes the server misbehave on purpose, detecting that misbehavior is the expected result.
 func (r *Result) Fails() bool {
-	return r.Verdict != Pass && Decide(&trace.Failure{Property: r.Property}, r.Spec) != Expected
+	return r.Verdict != Pass && Decide(&trace.Failure{Property: r.Property}, r.Spec, "") != Expected
 }
 
 // Crashed reports whether r is a crash or a hang. Repeating such a run can take seconds.
@@ -87,26 +88,26 @@ func (r *Result) clientAtFault() bool {
 }
 
 // decide sets r's verdict, violations and broken rules from the run's complete list of failures.
-func (r *Result) decide(failures []*trace.Failure) {
+func (r *Result) decide(failures []*trace.Failure, known spec.Known) {
 	r.Verdict = Pass
-	decisive := Decisive(failures, r.Spec)
+	decisive := Decisive(failures, r.Spec, known)
 	if decisive != nil {
 		r.setFailure(decisive)
 	}
 
 	for _, f := range failures {
-		switch decision := Decide(f, r.Spec); {
+		switch decision := Decide(f, r.Spec, known); {
 		case decision == Expected && decisive == nil:
 			r.setFailure(f)
 		case decision != Counts && decision != Accepted:
 		case VerdictOf(f) == Violation:
 			r.addViolation(f)
-		default:
-			r.Incomplete = true
-			if f != decisive && VerdictOf(f) != Unknown {
-				r.Evidence = append(r.Evidence, fmt.Sprintf("the run also reported %v: %s", VerdictOf(f), f.ID()))
-			}
+		case f != decisive && VerdictOf(f) != Unknown:
+			r.Evidence = append(r.Evidence, fmt.Sprintf("the run also reported %v: %s", VerdictOf(f), f.ID()))
 		}
+	}
+	if known != "" && r.Violations != nil {
+		r.Known, _ = known.Split(r.Violations)
 	}
 }
 

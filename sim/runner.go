@@ -189,7 +189,7 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 	for f := range fault.All {
 		res.Injected[f] = !f.IsFamily() && r.probes.Hits(f.Probe()) > 0
 	}
-	r.conclude(&res, failures)
+	r.conclude(&res, failures, c.Known)
 	return res, nil
 }
 
@@ -206,7 +206,7 @@ func (r *Runner) score(selected rule.Set) invariant.Score {
 }
 
 // conclude runs the end-of-run checks and completes res, using both their failures and the ones passed in.
-func (r *Runner) conclude(res *Result, failures []*trace.Failure) {
+func (r *Runner) conclude(res *Result, failures []*trace.Failure, known spec.Known) {
 	r.history.Stop(r.cluster.Now())
 	run := summary.Run{
 		Seed: res.Seed, Invariants: res.Checks.Invariants(), History: r.history.History(), Probes: &r.probes,
@@ -218,7 +218,7 @@ func (r *Runner) conclude(res *Result, failures []*trace.Failure) {
 	if res.Checks.Has(spec.CheckLinearizability) {
 		failures = append(failures, r.checkHistory(&run)...)
 	}
-	res.decide(failures)
+	res.decide(failures, known)
 
 	run.Score = res.Score
 	res.Ops = int64(len(run.History.Ops))
@@ -324,7 +324,7 @@ func (r *Runner) simulate(p *cluster.Params, c *Config) []*trace.Failure {
 
 		if all := r.cluster.Failures(); first == nil && len(all) > seen {
 			seen = len(all)
-			first = Decisive(all, c.Spec)
+			first = Decisive(all, c.Spec, c.Known)
 		}
 		if honest && r.cluster.ServerAtFault() {
 			honest = false

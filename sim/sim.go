@@ -41,6 +41,8 @@ type Client = adapter.Client
 type Config struct {
 	// Spec specifies what to simulate. It may omit the client, because a Runner always uses its own.
 	Spec
+	// Known lists the violations that do not fail the run.
+	Known spec.Known
 
 	// FailFast stops the run as soon as it fails (see [Decide]). By default the run continues for up to 4,096 more
 	// steps, so that [Result.Score] also shows any other rules the client breaks.

@@ -123,5 +123,5 @@ func TestTwoCompilationsGiveOneReport(t *testing.T) {
 		./a sweep --seeds 0..40 --shard 0/2 --out findings/shard-0 >/dev/null
 		./b sweep --seeds 0..40 --shard 1/2 --out findings/shard-1 >/dev/null
 		./a report findings`)
-	require.Equal(t, 2, strings.Count(printed, " seeds of mix on build "), printed)
+	require.Equal(t, 2, strings.Count(printed, " seeds of mix in findings/shard-"), printed)
 }

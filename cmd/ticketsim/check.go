@@ -147,7 +147,7 @@ func whyVacuous(h *model.History) string {
 
 // historyError returns an error with the exit status for v, or nil for a Pass.
 func historyError(name string, v *checker.Result) error {
-	f := sim.Decisive(sim.HistoryFailures(v), sim.Spec{})
+	f := sim.Decisive(sim.HistoryFailures(v), sim.Spec{}, "")
 	switch {
 	case f == nil:
 		return nil

@@ -3,15 +3,15 @@
 //
 //	ticketsim sweep [--seeds A..B | --for DURATION]   run many seeds, one simulation each
 //	ticketsim run SEED | FILE | DIR                   reproduce a seed, a replay file, or a directory of them
-//	ticketsim report DIR...                           merge the results of sweeps
+//	ticketsim report DIR...                           report on the latest sweep in each directory
 //	ticketsim bench                                   measure a client's availability during outages
 //	ticketsim explore [--scope NAME]                  model-check small clusters exhaustively
 //	ticketsim check FILE...                           check recorded histories for linearizability
 //	ticketsim live --addr HOST:PORT,...               test a running service
 //	ticketsim list scenarios|faults|rules|scopes      list the names that flags accept
 //
-// Results go to stdout. Progress, errors and a line for each new finding go to stderr. If the exit status is nonzero,
-// the last line on stderr explains why.
+// Results go to stdout. A sweep's starting seed and build, progress, errors and a line for each new finding go to
+// stderr. If the exit status is nonzero, the last line on stderr explains why.
 package main
 
 import (
@@ -48,7 +48,7 @@ type cli struct {
 
 	Sweep   sweepCmd   `cmd:"" help:"Run many seeds, one simulation each."`
 	Run     runCmd     `cmd:"" help:"Reproduce a seed, a replay file, or a directory of replay files."`
-	Report  reportCmd  `cmd:"" help:"Merge sweep results from multiple runs or machines into a report."`
+	Report  reportCmd  `cmd:"" help:"Report on the latest sweep in each directory, merging shards."`
 	Bench   benchCmd   `cmd:"" help:"Measure a client's availability during outages."`
 	Explore exploreCmd `cmd:"" help:"Model-check small clusters exhaustively."`
 	Check   checkCmd   `cmd:"" help:"Check recorded histories for linearizability."`

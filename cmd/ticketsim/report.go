@@ -14,17 +14,16 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// reportCmd merges sweep results. In each directory, it counts only the seeds run by the most recent build.
+// reportCmd reports on the latest sweep in each directory, and on the steps of a CI job.
 type reportCmd struct {
 	Dirs   []string   `arg:"" name:"dir" help:"Directories written by 'sweep --out'."`
 	Out    string     `placeholder:"DIR" help:"Write the report files to DIR (default: the first directory)."`
-	Night  nightFlag  `placeholder:"ID" help:"Require all shards of this nightly run (default: the latest)."`
+	Night  nightFlag  `placeholder:"ID" help:"Count only the sweeps and steps of this nightly run."`
 	Client clientFlag `placeholder:"./PACKAGE" help:"Client that was swept; needed to visualize its findings."`
 	Driver string     `placeholder:"COMMAND" help:"Driver that was swept; needed to visualize its findings."`
-	Known  []string   `sep:"none" placeholder:"FILE" help:"Override the sweeps' lists of known violations."`
 	summaryFlags
 	Probes bool `help:"Print the hit count of every coverage probe."`
-	JSON   bool `name:"json" help:"Print one JSON object per scenario."`
+	JSON   bool `name:"json" help:"Print one JSON object per sweep."`
 }
 
 // Run implements "ticketsim report".
@@ -32,7 +31,13 @@ func (c *reportCmd) Run(t *tool) error {
 	// Remove the old report first, so that it cannot be mistaken for the new one if this command fails.
 	c.Out = cmp.Or(c.Out, c.Dirs[0])
 	removeErr := report.Remove(c.Out)
-	r, err := c.read(t)
+	found, err := findResults(c.Dirs)
+	if err != nil {
+		return errors.Join(err, removeErr)
+	}
+	p := t.begin(work{activity: "reading the results"})
+	r, err := report.Read(found.sweeps, found.steps, string(c.Night))
+	p.end()
 	if err != nil {
 		return errors.Join(err, removeErr)
 	}
@@ -44,68 +49,81 @@ func (c *reportCmd) Run(t *tool) error {
 		}
 	}
 
-	err = errors.Join(err, checkReport(t.ctx, r))
-	overall, reasons := statusOf(err)
-	r.Failed = reasons
-
-	for _, total := range r.Totals {
-		if c.JSON {
-			t.encode(struct {
-				*sweep.Total
-				Failed string `json:"failed,omitempty"`
-			}{total, reasons})
-			continue
-		}
-		summary := sweepReport{Chunk: &total.Chunk, status: overall, listIDs: c.Known != nil}
-		summary.print(t.out, c.summaryFlags)
-		if total.Repeats > 0 {
-			fmt.Fprintf(t.out, "Duplicate seeds, which add %s to these numbers: %s\n",
-				report.Plural(total.Repeats, "run"), formatList(total.Repeated))
-		} else if len(total.Repeated) > 0 {
-			fmt.Fprintf(t.out, "Duplicate seeds, counted once: %s\n", formatList(total.Repeated))
-		}
-	}
-
-	if !c.JSON {
-		if text := r.LeftOutText(); text != "" {
-			fmt.Fprintln(t.out, text)
-		}
-		for _, step := range r.Steps {
-			fmt.Fprintln(t.out, step)
-		}
-		report.WriteFindings(t.out, r.Findings)
-	}
-	if c.Probes && !c.JSON {
-		for _, total := range r.Totals {
-			fmt.Fprintf(t.out, "\n%s:\n", total.Label())
-			printProbes(t.out, total.Probes)
-		}
-	}
+	err = errors.Join(err, checkReport(r, found.empty), context.Cause(t.ctx))
+	_, r.Failed = statusOf(err)
+	c.print(t, r)
 	return errors.Join(err, removeErr, c.write(t, r))
 }
 
-// checkReport returns every reason why r does not pass, or nil if it does.
-func checkReport(ctx context.Context, r *report.Report) (err error) {
-	var ran []sweep.Finding
+// print writes the report to stdout.
+func (c *reportCmd) print(t *tool, r *report.Report) {
 	for _, total := range r.Totals {
-		ran = append(ran, total.Findings...)
-		summary := sweepReport{Chunk: &total.Chunk}
-		err = errors.Join(err, summary.check(ctx))
+		summary := sweepReport{Total: &total.Total, name: total.Name, err: checkTotal(total)}
+		if c.JSON {
+			t.encode(summary.json(sweep.Findings(total.Shards...)))
+			continue
+		}
+		summary.print(t.out, c.summaryFlags)
+		if c.Probes {
+			printProbes(t.out, total.Probes)
+		}
 	}
-	for _, gap := range r.Gaps {
-		err = errors.Join(err, gapError(gap))
+	if c.JSON {
+		return
+	}
+
+	for _, step := range r.Steps {
+		fmt.Fprintln(t.out, step)
+	}
+	if night := r.NightText(); night != "" {
+		fmt.Fprintf(t.out, "\n%s\n", night)
+	}
+	fmt.Fprint(t.out, r.TablesText())
+	report.WriteFindings(t.out, r.Findings)
+}
+
+// checkReport returns every reason why r does not pass, or nil if it does. The empty directories are those that were
+// named on the command line but contain no results.
+func checkReport(r *report.Report, empty []string) (err error) {
+	for _, total := range r.Totals {
+		err = errors.Join(err, checkTotal(total))
 	}
 	for _, step := range r.Steps {
 		err = errors.Join(err, stepError(step))
 	}
-	for _, dir := range r.Unfinished {
-		err = errors.Join(err, exitWith(statusUnknown, "%s: the sweep did not finish or ran no seeds", dir))
+	for _, dir := range empty {
+		err = errors.Join(err, exitWith(statusUnknown, "%s contains no results from sweep --out", dir))
 	}
-	for _, dir := range r.Stale {
+	if r.Night != "" && len(r.Totals)+len(r.Steps) == 0 {
+		err = errors.Join(err, exitWith(statusUnknown, "no results for nightly run %s", r.Night))
+	}
+	if r.Mixed {
 		err = errors.Join(err, exitWith(statusUnknown,
-			"%s contains a failure but was not swept in this nightly run: sweep into it again or remove it", dir))
+			"the results belong to different nights: choose one with --night, or remove the older %s",
+			strings.Join(r.OtherNights, " ")))
 	}
-	return errors.Join(err, checkFindings(r.Findings, ran))
+	return err
+}
+
+// missingShardsMax is the number of missing shards that an error names.
+const missingShardsMax = 8
+
+// checkTotal returns the verdicts of a sweep's shards as an error, or nil if all shards are present and passed.
+func checkTotal(total *report.Total) (err error) {
+	for _, r := range total.Shards {
+		s, reason := statusOf(errors.Join(checkFailures(r), exitWith(statusUnknown, "the sweep did not finish")))
+		if r.Verdict != nil {
+			s, reason = status(r.Verdict.Status), r.Verdict.Reason
+		}
+		if s != statusPassed {
+			err = errors.Join(err, exitWith(s, "%s: %s", r.Dir, reason))
+		}
+	}
+	if total.Missing != nil {
+		err = errors.Join(err, exitWith(statusUnknown, "%s: no results for shard %s with the same flags",
+			total.Name, report.List(total.Missing, missingShardsMax)))
+	}
+	return err
 }
 
 // canRun reports whether f still fails and the flags permit running its client.
@@ -128,56 +146,54 @@ func stepError(step report.Step) error {
 	return exitWith(statusInternal, "%v", step)
 }
 
-// find searches c.Dirs recursively and returns all sweep directories and CI step results.
-func (c *reportCmd) find() (sweeps []string, steps []report.Step, err error) {
-	for _, dir := range c.Dirs {
-		before := len(sweeps) + len(steps)
-		err := walkFiles(dir, func(file string) (err error) {
-			switch filepath.Base(file) {
-			case sweep.ChunkFile:
-				sweeps = append(sweeps, filepath.Dir(file))
-			case report.StepFile:
-				var step report.Step
-				step, err = report.ReadStep(filepath.Dir(file))
-				steps = append(steps, step)
-			}
-			return err
-		})
-		if err != nil {
-			return nil, nil, err
-		}
-		if len(sweeps)+len(steps) == before {
-			return nil, nil, fmt.Errorf("%s contains no results from sweep --out", dir)
-		}
-	}
-	return sweeps, steps, nil
+// foundResults lists what findResults found.
+type foundResults struct {
+	sweeps []string // directories with result files
+	steps  []report.Step
+	empty  []string // roots that contain neither
 }
 
-// read loads the results under the given directories.
-func (c *reportCmd) read(t *tool) (*report.Report, error) {
-	known, err := loadKnown(c.Known)
-	if err != nil {
-		return nil, err
-	}
-	dirs, steps, err := c.find()
-	if err != nil {
-		return nil, err
+// findResults searches the given directories recursively. It returns each sweep directory and step only once, even if
+// several paths lead to it.
+func findResults(roots []string) (found foundResults, err error) {
+	var seen []string
+	isNew := func(dir string) bool {
+		isSeen := slices.ContainsFunc(seen, func(other string) bool { return other == dir || sameFile(other, dir) })
+		if !isSeen {
+			seen = append(seen, dir)
+		}
+		return !isSeen
 	}
 
-	p := t.begin(work{activity: "reading the results"})
-	defer p.end()
-	all, err := sweep.ReadResults(dirs...)
-	if err != nil {
-		return nil, err
-	}
-	if c.Known != nil {
-		for _, results := range all {
-			results.SetKnown(known)
+	for _, root := range roots {
+		hasResults := false
+		err := walkFiles(root, func(file string) error {
+			dir := filepath.Dir(file)
+			switch {
+			case sweep.IsResultFile(file):
+				hasResults = true
+				if isNew(dir) {
+					found.sweeps = append(found.sweeps, filepath.Dir(dir))
+				}
+			case filepath.Base(file) == report.StepFile:
+				hasResults = true
+				if isNew(dir) {
+					step, err := report.ReadStep(dir)
+					found.steps = append(found.steps, step)
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return found, err
+		}
+		if !hasResults {
+			found.empty = append(found.empty, root)
 		}
 	}
-	r := report.New(string(c.Night), all...)
-	r.Steps = steps
-	return r, nil
+	slices.Sort(found.sweeps)
+	return found, nil
 }
 
 // write saves the report in all formats.
@@ -196,38 +212,4 @@ func (c *reportCmd) write(t *tool, r *report.Report) error {
 		fmt.Fprintf(t.out, "\nmore in %s\n", filepath.Join(c.Out, report.HTMLFile))
 	}
 	return nil
-}
-
-// gapError returns the error for the shards or seeds that are missing from the results.
-func gapError(g sweep.Gap) (err error) {
-	if len(g.Absent) == 0 && len(g.Missing) == 0 {
-		return exitWith(statusUnknown, "no results for nightly run %s", g.NightlyID)
-	}
-	name := g.Label()
-	if g.NightlyID != "" {
-		name += fmt.Sprintf(" in nightly run %s, found in %s", g.NightlyID, g.Dir)
-	}
-	if len(g.Absent) > 0 {
-		err = exitWith(statusUnknown, "%s: no results for shard %s", name, formatList(g.Absent))
-	}
-	if len(g.Missing) > 0 {
-		err = errors.Join(err, exitWith(statusUnknown, "%s: %s seeds are missing: %s",
-			name, report.FormatNumber(g.Missing.Seeds()), formatList(g.Missing)))
-	}
-	return err
-}
-
-const listMax = 8
-
-// formatList joins the first listMax items with commas and counts the rest.
-func formatList[T fmt.Stringer](items []T) string {
-	var names []string
-	for _, item := range items[:min(len(items), listMax)] {
-		names = append(names, item.String())
-	}
-	list := strings.Join(names, ", ")
-	if more := len(items) - len(names); more > 0 {
-		list += fmt.Sprintf(" and %d more", more)
-	}
-	return list
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,18 +39,22 @@ func readReport(t *testing.T, dirs ...string) (total sweep.Total) {
 	return total
 }
 
-// countLines returns the number of complete lines in a file, or 0 if it does not exist yet.
-func countLines(name string) int {
-	text, _ := os.ReadFile(name)
-	return bytes.Count(text, []byte("\n"))
+// savedSeeds returns how many seeds the first sweep into dir has saved, and whether it is finished.
+func savedSeeds(dir string) (seeds uint64, finished bool) {
+	r, err := sweep.ReadResult(dir, 1)
+	if err != nil {
+		return 0, false
+	}
+	return r.Seeds, r.Verdict != nil
 }
 
-// signalAtLine runs c, and sends it a signal once log has the given number of lines, unless c exits first.
-func signalAtLine(t *testing.T, c *exec.Cmd, signal os.Signal, log string, lines int) {
+// signalAfterProgress runs c and sends it a signal once it has saved more seeds in dir, unless c exits first.
+func signalAfterProgress(t *testing.T, c *exec.Cmd, signal os.Signal, dir string) {
+	before, _ := savedSeeds(dir)
 	require.NoError(t, c.Start())
 	exited := make(chan error)
 	go func() { exited <- c.Wait() }()
-	for countLines(log) < lines {
+	for seeds := before; seeds == before; seeds, _ = savedSeeds(dir) {
 		select {
 		case <-exited:
 			return
@@ -62,8 +65,8 @@ func signalAtLine(t *testing.T, c *exec.Cmd, signal os.Signal, log string, lines
 	<-exited
 }
 
-// TestKilledSweeps kills each shard at random moments and resumes them until they finish. Their merged result must
-// equal that of one uninterrupted sweep.
+// TestKilledSweeps kills each shard as soon as it has saved some progress, and continues it until it finishes. Their
+// merged result must equal that of one uninterrupted sweep.
 func TestKilledSweeps(t *testing.T) {
 	t.Setenv(slowCore, "1")
 	dir := t.TempDir()
@@ -75,18 +78,18 @@ func TestKilledSweeps(t *testing.T) {
 	}
 	require.Error(t, command("one").Run())
 
-	random := rand.New(rand.NewPCG(1, 2))
 	var shards []string
 	for i := range count {
-		name := fmt.Sprint("shard-", i)
-		shards = append(shards, filepath.Join(dir, name))
-		shard := fmt.Sprintf("%d/%d", i, count)
-		for range long.N(1, 5) {
-			signal := []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM}[random.IntN(2)]
-			log := filepath.Join(dir, name, "chunks.jsonl")
-			signalAtLine(t, command(name, "--shard", shard), signal, log, countLines(log)+random.IntN(20))
+		name, shard := fmt.Sprint("shard-", i), fmt.Sprintf("%d/%d", i, count)
+		out := filepath.Join(dir, name)
+		shards = append(shards, out)
+		for finished := false; !finished; _, finished = savedSeeds(out) {
+			signal := []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM}[i%2]
+			before, _ := savedSeeds(out)
+			signalAfterProgress(t, command(name, "--shard", shard), signal, out)
+			after, finished := savedSeeds(out)
+			require.True(t, finished || after > before, "the sweep made no progress")
 		}
-		require.Error(t, command(name, "--shard", shard).Run())
 	}
 
 	want := readReport(t, filepath.Join(dir, "one"))

@@ -185,12 +185,12 @@ func (t *tool) shrink(s *sweep.Session, f *replay.File) (shrunk *replay.File, no
 // decide runs the target seed or replay file and stores the outcome in r. It returns the session it used, which the
 // caller must close.
 func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
-	if seed, err := sweep.ParseNumber(c.Target); err == nil {
-		return c.decideSeed(t, seed, r)
-	}
 	known, err := loadKnown(c.Known)
 	if err != nil {
 		return nil, err
+	}
+	if seed, err := sweep.ParseNumber(c.Target); err == nil {
+		return c.decideSeed(t, seed, known, r)
 	}
 	file, err := c.readFile(r)
 	if err != nil {
@@ -224,11 +224,8 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, known spec.Known, r
 		flags = append(flags, "--known", arg)
 	}
 	r.Command = report.ReplayCommand(r.File, file.Spec, flags...)
-	if c.Known != nil {
-		r.Replayed = s.ReplayAccepting(known, file, c.Repeat)
-	} else {
-		r.Replayed = s.Replay(file, c.Repeat)
-	}
+	_, s.Known = known.Split([]string{file.ID()}) // A regression test must fail even if its failure is known.
+	r.Replayed = s.Replay(file, c.Repeat)
 	if r.State == sweep.Unreadable {
 		return errors.New(r.Why)
 	}
@@ -247,7 +244,7 @@ func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
 	return file, err
 }
 
-func (c *runCmd) decideSeed(t *tool, seed uint64, r *runReport) (*sweep.Session, error) {
+func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known, r *runReport) (*sweep.Session, error) {
 	if c.Bisect {
 		return nil, errors.New("--bisect: a seed is valid for one version of the code; use a replay file from --record")
 	}
@@ -262,6 +259,7 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, r *runReport) (*sweep.Session,
 	if err != nil {
 		return nil, err
 	}
+	s.Known = known
 
 	p := t.begin(work{activity: "running the simulation"})
 	defer p.end()

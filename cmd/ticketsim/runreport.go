@@ -77,7 +77,7 @@ func (r *runReport) record(s *sweep.Session, file string) error {
 	if err := saveNew(file, r.Replayed.File); err != nil {
 		return fmt.Errorf("cannot save the replay file: %w", err)
 	}
-	r.Command = report.ReplayCommand(file, r.Result.Spec)
+	r.Command = report.ReplayCommand(file, r.Result.Spec, report.KnownFlag(r.Result.Known)...)
 	return nil
 }
 

@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 			a.Build = 1 // The faulty core shares its executable with the correct one.
 			a.Cost = 8  // A sweep need not repeat each finding 86 times.
 			if os.Getenv(slowCore) != "" {
-				a.Cost = 64 // for small chunks and little shrinking
+				a.Cost = 64 // for small batches and little shrinking
 			}
 			return a
 		}),

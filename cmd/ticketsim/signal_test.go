@@ -109,6 +109,6 @@ func TestRemovedOutputDirectory(t *testing.T) {
 		got, stdout, stderr := s.finish(t)
 		require.Equal(t, c.want, got, stderr)
 		require.Regexp(t, c.stdout, stdout)
-		require.Contains(t, stderr, "--out: out/chunks.jsonl was removed or replaced")
+		require.Contains(t, stderr, "--out: out was removed or replaced")
 	}
 }

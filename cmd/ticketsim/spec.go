@@ -18,7 +18,7 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// specFlags select what to simulate. Each flag corresponds to the [spec.Setting] of the same name.
+// specFlags select what to simulate. Each flag except --known corresponds to the [spec.Setting] of the same name.
 type specFlags struct {
 	clientFlags
 	Known []string `sep:"none" placeholder:"FILE" help:"${known}"`
@@ -46,13 +46,9 @@ const faultsFlagHelp = "Faults to inject, such as drop=0.2,leader-change,net.spl
 	"group, NAME=RATE sets its probability per message, call or nemesis turn, and NAME=0 disables it. Unlisted " +
 	"faults vary by seed unless you add others=0. See 'ticketsim list faults'."
 
-// spec validates the flags and returns their values.
+// spec validates the flags and returns their values, apart from --known.
 func (f *specFlags) spec() (sim.Spec, error) {
-	known, err := loadKnown(f.Known)
-	if err != nil {
-		return sim.Spec{}, err
-	}
-	s := sim.Spec{Scenario: spec.Mix, Known: known}
+	s := sim.Spec{Scenario: spec.Mix}
 	for _, field := range reflect.VisibleFields(reflect.TypeOf(*f)) {
 		value := reflect.ValueOf(*f).FieldByIndex(field.Index)
 		if field.Anonymous || field.Name == "Known" || value.IsZero() {

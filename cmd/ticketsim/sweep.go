@@ -4,38 +4,36 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"regexp"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"time"
 
-	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
 )
 
 type sweepCmd struct {
-	Seeds *sweep.Range   `placeholder:"A..B" help:"Run seeds A to B-1 (default 0..10000; unbounded with --for)."`
+	Seeds *sweep.Range   `placeholder:"A..B" help:"Run seeds A to B-1 (default 0..10000; random with --for)."`
 	For   *time.Duration `placeholder:"DURATION" help:"Stop starting new seeds after this long, for example 10m."`
-	Out   string         `placeholder:"DIR" help:"Save results and findings in DIR, resuming any earlier sweep."`
+	Out   string         `placeholder:"DIR" help:"Save results and findings in DIR; continue an unfinished sweep."`
 	summaryFlags
 	specFlags
 
 	Jobs        jobsFlag     `group:"output" placeholder:"N" help:"Run N parallel simulations (default: one per CPU)."`
 	MaxFindings int          `group:"output" placeholder:"N" default:"10" help:"Stop after N findings (default 10)."`
 	Shard       *sweep.Shard `group:"output" placeholder:"I/N" help:"${shard}"`
-	Night       nightFlag    `group:"output" placeholder:"ID" help:"ID of the nightly run that this shard belongs to."`
+	Night       nightFlag    `group:"output" placeholder:"ID" help:"ID of the nightly run that this sweep belongs to."`
 	Probes      bool         `group:"output" help:"Print the hit count of every coverage probe."`
 	JSON        bool         `group:"output" name:"json" help:"Print the result as one JSON object."`
 }
 
-const shardFlagHelp = "Run shard I of N, counting from 0 (default: from JOB_COMPLETION_INDEX and JOB_COMPLETIONS)."
+const shardFlagHelp = "Run the Ith of N equal parts of the seeds, counting from 0 " +
+	"(default: from JOB_COMPLETION_INDEX and JOB_COMPLETIONS)."
 
-// A nightFlag is the value of --night: a nightly run ID. See [sweep.Plan.NightlyID].
+// A nightFlag is the value of --night: a nightly run ID.
 type nightFlag string
 
 // nightlyID matches valid nightly run IDs, which are safe to print without quoting.
@@ -65,183 +63,198 @@ func (c *sweepCmd) Run(t *tool) error {
 		return errors.New("--night needs --out")
 	}
 
-	plan, err := c.plan(spec)
+	known, err := loadKnown(c.Known)
 	if err != nil {
 		return err
 	}
-	if c.Out != "" { // Remove the stale report first, in case the client fails to compile.
-		if err := report.Remove(c.Out); err != nil {
-			return fmt.Errorf("--out: %w", err)
+	flags, err := c.flags()
+	if err != nil {
+		return err
+	}
+
+	r := sweep.NewResult(spec, known, flags, string(c.Night))
+	r.Dir = c.Out
+	var store *sweep.Store
+	if c.Out != "" {
+		if store, err = sweep.OpenStore(r); err != nil {
+			return outError(err)
+		}
+		defer store.Close()
+		if err := report.Remove(c.Out); err != nil { // It no longer describes the directory's latest sweep.
+			return outError(err)
 		}
 	}
-	if err := c.checkApplicable(t, spec); err != nil {
-		return err
-	}
-	client, err := t.client(spec, c.clientFlags)
+
+	client, err := c.start(t, r, store)
 	if err != nil {
 		return err
 	}
-	plan.Build = sweep.NewSession(client).Build()
-
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(400) // the live heap is small, so the default collects too often
-	}
-	r, err := c.sweep(t, plan, sweep.Debuggable(client))
-	if r == nil {
+	finished, err := c.runSeeds(t, r, store, client)
+	if errors.Is(err, sweep.ErrDriver) && r.Seeds == 0 {
 		return err
 	}
 	if names := r.NotInjected(); names != nil {
 		fmt.Fprintln(t.stderr, "ticketsim: --faults: no seed injected", strings.Join(names, ", "))
 	}
-	r.named = c.namedChecks()
-	err = errors.Join(err, r.check(t.ctx))
-	overall, reasons := statusOf(err)
-
-	if c.JSON {
-		t.encode(struct {
-			*sweep.Chunk
-			Findings []sweep.Finding   `json:"findings,omitzero"`
-			Commands map[string]string `json:"rule_commands,omitempty"`
-			Failed   string            `json:"failed,omitempty"`
-		}{r.Chunk, r.found, report.RuleCommands(r.Chunk), reasons})
-		return err
-	}
-	r.status = overall
-	r.listIDs = c.Known != nil
-	r.print(t.out, c.summaryFlags)
-	report.WriteFindings(t.out, r.found)
-	if c.Probes {
-		printProbes(t.out, r.Probes)
-	}
+	err = c.conclude(t, r, store, finished, err)
+	c.print(t, r, err)
 	return err
 }
 
-// plan selects the seeds to run, according to the flags and the environment.
-func (c *sweepCmd) plan(spec sim.Spec) (sweep.Plan, error) {
-	p := sweep.Plan{Spec: spec, Seeds: sweep.Range{To: 10_000}, NightlyID: string(c.Night)}
-	p.Commit = report.Commit(spec)
-	p.Timed = c.For != nil
-	if p.Timed {
-		p.Seeds.To = math.MaxUint64
+// outError attributes a non-nil error to --out.
+func outError(err error) error {
+	if err == nil {
+		return nil
 	}
-	if c.Seeds != nil {
-		p.Seeds = *c.Seeds
+	return fmt.Errorf("--out: %w", err)
+}
+
+// flags selects the seeds and limits, according to the command line and the environment.
+func (c *sweepCmd) flags() (sweep.Flags, error) {
+	f := sweep.Flags{FindingsMax: c.MaxFindings}
+	if c.For != nil {
+		f.For = *c.For
+	}
+	switch {
+	case c.Seeds != nil:
+		f.Seeds = *c.Seeds
+	case c.For != nil:
+		f.Random = true
+	default:
+		f.Seeds = sweep.Range{To: 10_000}
 	}
 
 	if c.Shard != nil {
-		p.Shard = *c.Shard
-		return p, nil
+		f.Shard = *c.Shard
+		return f, nil
 	}
 	index := os.Getenv("JOB_COMPLETION_INDEX") // Kubernetes sets it in the pods of an Indexed Job
 	if index == "" {
-		return p, nil
+		return f, nil
 	}
-	err := p.Shard.UnmarshalText([]byte(index + "/" + os.Getenv("JOB_COMPLETIONS")))
+	err := f.Shard.UnmarshalText([]byte(index + "/" + os.Getenv("JOB_COMPLETIONS")))
 	if err != nil {
 		err = fmt.Errorf("JOB_COMPLETION_INDEX is set: set JOB_COMPLETIONS as well, or --shard: %w", err)
 	}
-	return p, err
+	return f, err
 }
 
-// sweep runs a plan. It returns an error if the sweep stopped early or could not use the output directory. The report
-// is nil if the sweep could not start.
-func (c *sweepCmd) sweep(t *tool, plan sweep.Plan, client *adapter.Adapter) (*sweepReport, error) {
-	o := sweep.Options{
-		Spec: plan.Spec, Seeds: plan.Seeds, Shard: plan.Shard,
-		Workers: c.Jobs.workers(), FindingsMax: c.MaxFindings, Adapter: client,
+// start opens the client, prints the starting seed with its code, and runs the directory's replay files. The store is
+// nil without --out.
+func (c *sweepCmd) start(t *tool, r *sweep.Result, store *sweep.Store) (*adapter.Adapter, error) {
+	// The build is unknown until the client is compiled, but must be the first line of a log. A terminal can still show
+	// progress, because it erases that line again.
+	opener := *t
+	opener.quiet = t.quiet || t.stderr.width == nil
+	client, err := opener.client(r.Spec, c.clientFlags)
+	if err != nil {
+		return nil, err
 	}
-
-	announcer := t.announcer()
-	var store *sweep.Store
-	if c.Out != "" {
-		p := t.begin(work{activity: "replaying the findings of earlier sweeps"})
-		var err error
-		if store, err = sweep.OpenStore(c.Out, client, report.Comment); err == nil {
-			defer store.Close()
-			o.Skip, err = store.Begin(plan, plan.Timed && c.Seeds == nil)
-		}
-		p.end()
-		if err != nil {
-			return nil, fmt.Errorf("--out: %w", err)
-		}
-		announcer.Findings(store.Findings())
-		o.Chunk = store.AddChunk
+	if err := c.checkApplicable(t, r.Spec); err != nil {
+		return nil, err
 	}
+	client = sweep.Debuggable(client)
 
+	r.Code = sweep.Code{
+		Build: sweep.NewSession(client).Build(), Commit: report.Commit(r.Spec), GoVersion: client.GoVersion,
+	}
+	if store != nil {
+		if err := store.Begin(client, report.Comment); err != nil {
+			return nil, outError(err)
+		}
+	}
+	line := fmt.Sprintf("starting seed %d, %s", r.First, r.Version())
+	if r.Seeds > 0 {
+		line += fmt.Sprint("; continuing an unfinished sweep after ", formatSeeds(r.Seeds))
+	}
+	fmt.Fprintln(t.stderr, line)
+
+	if store == nil {
+		return client, nil
+	}
+	p := t.begin(work{activity: "replaying the findings of earlier sweeps"})
+	defer p.end()
+	return client, outError(store.Replay(t.ctx))
+}
+
+// runSeeds runs the seeds that r still lacks, for the time that remains, and keeps r current. It returns an error if
+// the sweep stopped early. The sweep is finished if it should not be continued.
+func (c *sweepCmd) runSeeds(t *tool, r *sweep.Result, store *sweep.Store, a *adapter.Adapter) (finished bool, _ error) {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400) // the live heap is small, so the default collects too often
+	}
 	ctx := t.ctx
+	earlierSeeds, earlierTime := r.Seeds, r.Elapsed
 	var limit time.Duration
-	if c.For != nil {
+	if r.Flags.For > 0 {
 		var cancel func()
-		limit = *c.For
+		limit = r.Flags.For - earlierTime
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
 
+	announcer := t.announcer()
+	announcer.Findings(sweep.Findings(r))
 	p := t.begin(work{unit: "seeds", limit: limit})
-	seeds := o.Seeds.To - o.Seeds.From - min(o.Seeds.To-o.Seeds.From, o.Skip.Seeds())
-	seeds /= max(1, o.Shard.Count)
-	p.update(0, seeds, "")
-	o.Progress = func(total *sweep.Chunk) {
+	defer p.end()
+	onProgress := func(total *sweep.Total) (err error) {
+		r.Sum, r.Elapsed = total.Sum, earlierTime+time.Since(p.began)
+		if store != nil {
+			err = outError(store.Checkpoint())
+		}
 		announcer.Update(total)
-		p.update(total.Seeds, seeds, fmt.Sprintf("findings: %d", total.NumFindings()))
+		p.update(r.Seeds-earlierSeeds, r.Range().Len()-earlierSeeds, fmt.Sprint("findings: ", r.NumFindings()))
+		return err
 	}
-	total, err := sweep.Run(ctx, o)
-	p.end()
+	_, err := sweep.Run(ctx, sweep.Options{
+		Spec: r.Spec, Known: r.Known, Seeds: r.Range(), Done: r.Sum, FindingsMax: r.Flags.FindingsMax,
+		Workers: c.Jobs.workers(), Adapter: a, Progress: onProgress,
+	})
+	r.Elapsed = earlierTime + time.Since(p.began)
 
-	var early error
 	switch {
 	case errors.Is(err, sweep.ErrFindingsMax):
-		early = exitWith(statusUnknown, "--max-findings %d ended the sweep early", c.MaxFindings)
-		err = nil
-	case errors.Is(err, sweep.ErrDriver) && total.Seeds == 0:
-		return nil, err
-	case errors.Is(err, sweep.ErrDriver):
-		early, err = err, nil
-	case errors.Is(err, sweep.ErrWorker):
-		early = exitWith(statusInternal, "%v", err)
-		err = nil
+		return true, exitWith(statusUnknown, "--max-findings %d ended the sweep early", c.MaxFindings)
 	case errors.Is(err, sweep.ErrCrashesMax):
-		early = exitWith(statusUnknown, "%v", err)
-		err = nil
+		return true, exitWith(statusUnknown, "%v", err)
+	case errors.Is(err, sweep.ErrWorker):
+		return false, exitWith(statusInternal, "%v", err)
 	}
-
-	r := &sweepReport{Chunk: total, shard: plan.Shard, ran: total.Seeds, took: time.Since(p.began)}
-	for i := range total.Findings {
-		total.Findings[i].Commit = plan.Commit
-	}
-	r.found = sweep.Ranked(total.Findings)
-	if store == nil {
-		return r, errors.Join(err, early)
-	}
-
-	if errors.Join(err, early, t.ctx.Err()) == nil {
-		err = store.MarkComplete()
-	}
-	if err == nil {
-		p := t.begin(work{activity: "shrinking the findings"})
-		err = store.End(t.ctx, c.Jobs.workers())
-		p.end()
-	}
-	if err != nil {
-		r.found = withoutFiles(r.found, store.Findings())
-		return r, errors.Join(fmt.Errorf("--out: %w", err), early)
-	}
-	// Report everything in the directory, including the results of earlier sweeps.
-	r.Chunk = &store.Total(&plan).Chunk
-	r.found = store.Findings()
-	return r, early
+	return err == nil, err
 }
 
-// withoutFiles merges new and stored findings after the output directory has become unusable. If a stored finding can
-// be reproduced from a seed, we clear its ReplayFile, since the file may be gone.
-func withoutFiles(found, stored []sweep.Finding) []sweep.Finding {
-	for _, f := range stored {
-		if f.Runs > 0 {
-			f.ReplayFile = ""
-		}
-		if !slices.ContainsFunc(found, func(other sweep.Finding) bool { return other.ID == f.ID }) {
-			found = append(found, f)
-		}
+// conclude shrinks the findings and returns every reason why the sweep does not pass, including stopErr, the error from
+// runSeeds. If the sweep is finished, conclude saves that verdict.
+func (c *sweepCmd) conclude(t *tool, r *sweep.Result, store *sweep.Store, finished bool, stopErr error) error {
+	var shrinkErr error
+	if store != nil {
+		p := t.begin(work{activity: "shrinking the findings"})
+		shrinkErr = outError(store.Shrink(t.ctx, c.Jobs.workers()))
+		p.end()
 	}
-	return sweep.Ranked(found)
+
+	interrupted := context.Cause(t.ctx)
+	err := errors.Join(stopErr, shrinkErr, checkSweep(r, c.namedChecks()...), interrupted)
+	if store == nil || shrinkErr != nil {
+		return err
+	}
+	if finished && interrupted == nil {
+		s, reason := statusOf(err)
+		r.Verdict = &sweep.Verdict{Status: int(s), Reason: reason}
+	}
+	return errors.Join(err, outError(store.Save()))
+}
+
+// print writes the results of a sweep that ended with err.
+func (c *sweepCmd) print(t *tool, r *sweep.Result, err error) {
+	summary := sweepReport{Total: &r.Total, name: r.Name(), took: r.Elapsed, listIDs: c.Known != nil, err: err}
+	if c.JSON {
+		t.encode(summary.json(sweep.Findings(r)))
+		return
+	}
+	summary.print(t.out, c.summaryFlags)
+	report.WriteFindings(t.out, sweep.Findings(r))
+	if c.Probes {
+		printProbes(t.out, r.Probes)
+	}
 }

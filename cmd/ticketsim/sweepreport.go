@@ -1,12 +1,11 @@
 package main
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -17,17 +16,13 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// A sweepReport is the result of sweeping one scenario.
+// A sweepReport presents the result of one sweep, or of its shards together.
 type sweepReport struct {
-	*sweep.Chunk
-	found []sweep.Finding // ranked findings, including any from earlier sweeps
-	named []spec.Checks   // the items of --checks
-	shard sweep.Shard
-	ran   uint64 // seeds run by this process, as opposed to earlier sweeps
-	took  time.Duration
-
-	status  status // the command's overall exit status, which may be nonzero even if every seed passed
-	listIDs bool   // print violation IDs even if the --known list is empty
+	*sweep.Total
+	name    string
+	took    time.Duration // 0 if unknown
+	listIDs bool          // print violation IDs even if the --known list is empty
+	err     error         // why this sweep did not pass; it may be set even if every seed passed
 }
 
 // verdictPhrases describe the failing verdicts. Each completes a sentence such as "3 seeds ...".
@@ -40,33 +35,31 @@ var verdictPhrases = map[sim.Verdict]string{
 
 func formatSeeds(n uint64) string { return report.Plural(n, "seed") }
 
-// check returns every reason why the sweep did not pass, or nil if it did.
-func (r *sweepReport) check(ctx context.Context) (err error) {
-	unit := "seed"
-	if r.Repeats > 0 { // Merged sweeps overlap, so one seed may have failed twice.
-		unit = "run"
+// checkSweep returns every reason why the results in r do not pass, or nil if they do. The named checks are the items
+// of --checks.
+func checkSweep(r *sweep.Result, named ...spec.Checks) error {
+	err := checkFailures(r)
+	for _, s := range r.Shortfalls(named...) {
+		err = errors.Join(err, verdictError(s.Verdict, s.Reason))
 	}
+	return err
+}
+
+// checkFailures returns an error for the failures that a sweep has found so far, and for unreadable replay files.
+func checkFailures(r *sweep.Result) (err error) {
 	for _, v := range slices.Sorted(maps.Keys(r.Verdicts)) {
-		err = errors.Join(err, verdictError(v, report.Plural(r.Verdicts[v], unit)+" "+verdictPhrases[v]))
+		err = errors.Join(err, verdictError(v, formatSeeds(r.Verdicts[v])+" "+verdictPhrases[v]))
 	}
 	if ids := r.NewViolations(); len(ids) > 0 && r.Verdicts[sim.Violation] == 0 {
 		err = errors.Join(err, exitWith(statusViolation,
 			"violations that are new or far more frequent than expected: %s", strings.Join(ids, ", ")))
 	}
-	for _, s := range r.Shortfalls(r.named...) {
-		err = errors.Join(err, verdictError(s.Verdict, s.Reason))
-	}
-	return errors.Join(err, checkFindings(r.found, r.Findings), context.Cause(ctx))
-}
-
-// checkFindings returns an error if any finding is still failing or its replay file is unreadable. It skips failures
-// that have already been reported.
-func checkFindings(found, reported []sweep.Finding) (err error) {
-	for _, f := range found {
+	for _, f := range r.Replayed {
+		isReported := slices.ContainsFunc(r.Findings, func(g sweep.Finding) bool { return g.ID == f.ID })
 		if f.Replay == sweep.Unreadable {
 			err = errors.Join(err, errors.New(f.Note))
-		} else if f.Fails() && !slices.ContainsFunc(reported, func(o sweep.Finding) bool { return o.ID == f.ID }) {
-			err = errors.Join(err, verdictError(f.Example.Verdict, cmp.Or(f.ReplayFile, f.ID)+" fails"))
+		} else if f.Fails() && !isReported {
+			err = errors.Join(err, verdictError(f.Example.Verdict, filepath.Join(r.Dir, f.ReplayFile)+" fails"))
 		}
 	}
 	return err
@@ -85,20 +78,21 @@ func verdictError(v sim.Verdict, reason string) error {
 	return exitWith(statusUnknown, "%s", reason)
 }
 
-// verdict returns the result to show in the headline. It returns "passed" only if the exit status is 0.
+// verdict returns the result to show in the headline. It returns "passed" only if r.err is nil.
 func (r *sweepReport) verdict() string {
+	status, _ := statusOf(r.err)
 	switch {
 	case r.Seeds == 0:
 		return "nothing ran"
 	case r.Failed() > 0:
 		return report.FormatNumber(r.Failed()) + " failed"
-	case len(r.NewViolations()) > 0: // violations that exceed their limit or are no longer on the known list
+	case len(r.NewViolations()) > 0: // known violations that exceed their limit
 		return "failed"
-	case r.status == statusInterrupt, r.status == statusTerminated:
+	case status == statusInterrupt, status == statusTerminated:
 		return "interrupted"
-	case r.status == statusUnknown:
+	case status == statusUnknown:
 		return "none failed, but the result is incomplete"
-	case r.status != statusPassed: // caused by a replay file, a coverage probe or another scenario, for example
+	case status != statusPassed: // caused by a replay file or a coverage probe, for example
 		return "none failed, but see the error below"
 	case len(r.Violations) > 0:
 		return "only known violations"
@@ -114,25 +108,11 @@ type summaryFlags struct {
 
 // print writes the verdict of the sweep and what it tested.
 func (r *sweepReport) print(w io.Writer, flags summaryFlags) {
-	name := r.Label()
-	if r.shard.Count > 0 {
-		name += fmt.Sprintf(", shard %v", r.shard)
-	}
-
 	speed := ""
 	if r.took > 0 {
-		speed = fmt.Sprintf("%.1f s, %s/s, ", r.took.Seconds(), formatRate(r.ran, r.took))
+		speed = fmt.Sprintf("%.1f s, %s/s, ", r.took.Seconds(), formatRate(r.Seeds, r.took))
 	}
-	if r.took > 0 && r.ran < r.Seeds {
-		speed = report.FormatNumber(r.ran) + " new, " + speed
-	}
-
-	seeds := formatSeeds(r.Seeds - r.Repeats)
-	if r.Repeats > 0 {
-		seeds = report.Plural(r.Seeds, "run") + " of " + seeds
-	}
-
-	fmt.Fprintf(w, "%s of %s: %s (%shash %v)\n", seeds, name, r.verdict(), speed, r.Hash)
+	fmt.Fprintf(w, "%s of %s: %s (%shash %v)\n", formatSeeds(r.Seeds), r.name, r.verdict(), speed, r.Hash)
 	switch {
 	case r.Seeds == 0: // There is nothing to count.
 	case flags.Verbose:
@@ -141,11 +121,22 @@ func (r *sweepReport) print(w io.Writer, flags summaryFlags) {
 		fmt.Fprint(w, report.SummaryText(&r.Summary))
 	}
 	if flags.Rules {
-		fmt.Fprint(w, report.ScorecardText(r.Chunk))
+		fmt.Fprint(w, report.ScorecardText(r.Total))
 	}
 	if r.listIDs || r.Known != "" {
-		fmt.Fprint(w, report.KnownText(r.Chunk))
+		fmt.Fprint(w, report.KnownText(r.Total))
 	}
+}
+
+// json returns the object that --json prints, given the sweep's findings.
+func (r *sweepReport) json(findings []sweep.Finding) any {
+	_, reasons := statusOf(r.err)
+	return struct {
+		*sweep.Total
+		Findings []sweep.Finding   `json:"findings,omitzero"`
+		Commands map[string]string `json:"rule_commands,omitempty"`
+		Failed   string            `json:"failed,omitempty"`
+	}{r.Total, findings, report.RuleCommands(r.Total), reasons}
 }
 
 func printProbes(w io.Writer, hits map[string]uint64) {

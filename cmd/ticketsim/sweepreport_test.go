@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -46,8 +47,8 @@ func TestSweepStatus(t *testing.T) {
 				"but should reject at least 10; the lock model or package checker may be too permissive"},
 	} {
 		c.sum.Summary.Exercised = summary.Counts{"linearizability": 1, "causes": 1}
-		r := sweepReport{Chunk: &sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix}, Sum: c.sum}}
-		got, reason := statusOf(r.check(c.ctx))
+		r := &sweep.Result{Total: sweep.Total{Spec: sim.Spec{Scenario: spec.Mix}, Sum: c.sum}}
+		got, reason := statusOf(errors.Join(checkSweep(r), context.Cause(c.ctx)))
 		require.Equal(t, c.want, got)
 		require.Equal(t, c.reason, reason)
 	}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ticketing/sim"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/report"
 )
 
@@ -41,10 +41,10 @@ func parseRerun(runFlag, sweepName string) (r rerun, ok bool) {
 	return rerun{seed: seed, knownID: strings.ReplaceAll(match[2], `\`, "")}, err == nil
 }
 
-// spec returns s without the known-violation entries that accept r.knownID.
-func (r rerun) spec(s sim.Spec) sim.Spec {
-	_, s.Known = s.Known.Split([]string{r.knownID})
-	return s
+// known returns list without the entries that accept r.knownID.
+func (r rerun) known(list spec.Known) spec.Known {
+	_, rest := list.Split([]string{r.knownID})
+	return rest
 }
 
 var digits = regexp.MustCompile(`\d+`)

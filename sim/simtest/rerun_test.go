@@ -88,7 +88,7 @@ func TestDeadlineKeepsFindings(t *testing.T) {
 	o := Options{Spec: contended, Adapter: wrongCore, Seeds: 1_000_000}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	_, failures, err := o.sweep(ctx, func(total *sweep.Chunk) {
+	_, failures, err := o.sweep(ctx, func(total *sweep.Total) {
 		if total.Failed() > 0 {
 			cancel()
 		}

@@ -50,6 +50,8 @@ type Options struct {
 	//   - Driver is a command that connects a client written in any language. It runs in the test's directory; see
 	//     [process.Open]. The test result is never cached.
 	sim.Spec
+	// Known lists the violations that do not fail the test, in the format of [spec.ParseKnown].
+	Known spec.Known
 	// Adapter provides the client under test if Spec does not name one. To test a modified core, see package
 	// sim/adapter/core.
 	Adapter *adapter.Adapter
@@ -188,7 +190,8 @@ func (o Options) findFailures(ctx context.Context, t *testing.T) []failure {
 func (o Options) runSelected(t *testing.T, r rerun) []failure {
 	s := sweep.NewSession(o.Adapter)
 	defer s.Close()
-	res, err := s.Run(r.seed, sim.Config{Spec: r.spec(o.Spec), Repeat: true})
+	s.Known = r.known(o.Known)
+	res, err := s.Run(r.seed, sim.Config{Spec: o.Spec, Repeat: true})
 	if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
 		t.Fatal(err)
 	}
@@ -204,7 +207,7 @@ func (o Options) runSelected(t *testing.T, r rerun) []failure {
 func (o Options) reportFailures(ctx context.Context, t *testing.T, failures []failure) {
 	for _, f := range failures {
 		command := f.rerun.command(t.Name())
-		passed := t.Run(f.rerun.String(), func(t *testing.T) { explain(ctx, t, o.Adapter, f.result, command) })
+		passed := t.Run(f.rerun.String(), func(t *testing.T) { o.explain(ctx, t, f, command) })
 		if passed { // -run, -skip or -failfast kept the subtest from running.
 			t.Errorf("seed %d fails with %s", f.result.Seed, f.result.ID())
 		}
@@ -217,7 +220,7 @@ func (o Options) reportFailures(ctx context.Context, t *testing.T, failures []fa
 //
 // Failures returns an error if the options are invalid or the client cannot be built or started. It also returns an
 // error if the sweep tested too little, for example if no seed exercised one of the selected checks; see
-// [sweep.Chunk.Shortfalls].
+// [sweep.Total.Shortfalls].
 //
 // Unlike [Run], Failures does not start a worker process. If an in-process client crashes or hangs, so does the test,
 // unless the client is wrapped with [sweep.Isolate]. Guests and drivers are always isolated.
@@ -227,7 +230,7 @@ func Failures(o Options) ([]sim.Result, error) {
 		return nil, err
 	}
 	defer declareInputs(context.Background(), o.Adapter, o.began)
-	_, failures, err := o.sweep(context.Background(), nil)
+	_, failures, err := o.sweep(context.Background(), func(*sweep.Total) {})
 	var results []sim.Result
 	for _, f := range failures {
 		results = append(results, f.result)
@@ -237,11 +240,14 @@ func Failures(o Options) ([]sim.Result, error) {
 
 // sweep does the work of Failures and also returns the sweep's totals. It returns an error if ctx is done before all
 // seeds have run. The caller must already have filled in the options by calling resolve.
-func (o Options) sweep(ctx context.Context, progress func(*sweep.Chunk)) (*sweep.Chunk, []failure, error) {
-	// Use a single worker so that the findings are deterministic even if the sweep stops early.
+func (o Options) sweep(ctx context.Context, progress func(*sweep.Total)) (*sweep.Total, []failure, error) {
 	total, err := sweep.Run(ctx, sweep.Options{
-		Spec: o.Spec, Seeds: sweep.Range{From: o.First, To: o.First + o.Seeds},
-		Adapter: o.Adapter, Workers: 1, FindingsMax: failuresMax, Progress: progress,
+		Spec: o.Spec, Known: o.Known, Seeds: sweep.Range{From: o.First, To: o.First + o.Seeds},
+		Adapter: o.Adapter, Workers: 1, FindingsMax: failuresMax,
+		Progress: func(total *sweep.Total) error {
+			progress(total)
+			return nil
+		},
 	})
 	var failures []failure
 	for _, f := range sweep.Ranked(total.Findings) {
@@ -259,7 +265,8 @@ func (o Options) sweep(ctx context.Context, progress func(*sweep.Chunk)) (*sweep
 		}
 		// Rerun the seed without accepting the violation, so that it fails and is reported like any other failure.
 		r := rerun{seed: total.Violations[id].FirstSeed, knownID: id}
-		res, err := s.Run(r.seed, sim.Config{Spec: r.spec(total.Spec)})
+		s.Known = r.known(o.Known)
+		res, err := s.Run(r.seed, sim.Config{Spec: total.Spec})
 		if err != nil {
 			return total, failures, err
 		}
@@ -274,7 +281,7 @@ func (o Options) sweep(ctx context.Context, progress func(*sweep.Chunk)) (*sweep
 }
 
 // checkShortfalls returns an error listing everything the sweep should have tested but did not.
-func (o Options) checkShortfalls(total sweep.Chunk) (err error) {
+func (o Options) checkShortfalls(total sweep.Total) (err error) {
 	if !o.hasProbes {
 		total.Probes = nil
 	}
@@ -285,8 +292,9 @@ func (o Options) checkShortfalls(total sweep.Chunk) (err error) {
 }
 
 // explain shrinks a failing run, writes its HTML report and fails t with the counterexample.
-func explain(ctx context.Context, t *testing.T, a *adapter.Adapter, res sim.Result, command string) {
+func (o Options) explain(ctx context.Context, t *testing.T, f failure, command string) {
 	t.Helper()
+	res := f.result
 	if !sweep.Reproducible(&res) { // The seed passes when run alone, so replaying it would not help.
 		t.Errorf("%s    of seed %d", report.Describe(&res), res.Seed)
 		return
@@ -297,8 +305,9 @@ func explain(ctx context.Context, t *testing.T, a *adapter.Adapter, res sim.Resu
 		return
 	}
 
-	s := sweep.NewSession(a)
+	s := sweep.NewSession(o.Adapter)
 	defer s.Close()
+	s.Known = f.rerun.known(o.Known)
 
 	original, _, err := replay.Record(s, res.Seed, sweep.ConfigOf(&res))
 	if err != nil {

@@ -38,7 +38,7 @@ func TestInvalidOptions(t *testing.T) {
 	for want, o := range map[string]Options{
 		"an Adapter is set along with": {Spec: sim.Spec{Client: "."}, Adapter: core.Default},
 		"cannot compile ./missing":     {Spec: sim.Spec{Client: "./missing"}},
-		"is not a violation ID":        {Spec: sim.Spec{Known: "values=0.01%"}},
+		"is not a violation ID":        {Known: "values=0.01%"},
 		"no-such-scenario":             {Spec: sim.Spec{Scenario: "no-such-scenario"}},
 	} {
 		_, err := Failures(o)
@@ -57,10 +57,8 @@ func TestChecks(t *testing.T) {
 
 // withShare returns the options for a faulty client whose violation is known, with the given share of the seeds.
 func withShare(share string) Options {
-	s := contended
-	s.Known = spec.Known("values=" + share)
 	busy := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
-	return Options{Spec: s, Adapter: busy, Seeds: 40}
+	return Options{Spec: contended, Known: spec.Known("values=" + share), Adapter: busy, Seeds: 40}
 }
 
 func TestKnownViolationIsLimitedToItsPercentage(t *testing.T) {
@@ -94,7 +92,7 @@ func TestSeedsAreRepeated(t *testing.T) {
 
 // Only this module's core is held to the coverage probes. Another Adapter need not have them.
 func TestMissedProbeIsAnError(t *testing.T) {
-	total := sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix}, Sum: sweep.Sum{
+	total := sweep.Total{Spec: sim.Spec{Scenario: spec.Mix}, Sum: sweep.Sum{
 		Seeds: 10_000, Verdicts: map[sim.Verdict]uint64{sim.Pass: 10_000},
 		Probes: map[string]uint64{"match/acquire": 0},
 	}}

@@ -27,8 +27,7 @@ const (
 // A Spec specifies what to simulate. For a given build of the simulator and client, the same Spec and seed always
 // produce the same result. The zero value selects the same defaults as a sweep.
 //
-// Configurations, results, replay files and checkpoints all embed a Spec. Results are aggregated only if their Specs
-// are equal.
+// Configurations, results and replay files all embed a Spec. Results are aggregated only if their Specs are equal.
 type Spec struct {
 	// Scenario names one of sim.Scenarios or a model-checking scope (see package explore). The default is [Mix].
 	Scenario string `json:"scenario"`
@@ -59,8 +58,6 @@ type Spec struct {
 	//	drop=0     never inject, although another fault can still have the same effect
 	//	others=0   inject only the listed faults and their prerequisites; also disables the checker self-test
 	Faults string `json:"faults,omitempty"`
-	// Known lists the violations that do not count as failures.
-	Known Known `json:"known,omitempty"`
 
 	// Calls and FaultBudget, if nonzero, resize a model-checking scope (see package explore). Calls (1 to 4) is the
 	// number of concurrent callers per client. FaultBudget (1 to 8, or [NoFaults]) overrides all of the scope's fault
@@ -133,7 +130,7 @@ func (s *Spec) fields() []field {
 	return []field{
 		{"scenario", &s.Scenario}, {"client", &s.Client}, {"driver", &s.Driver}, {"checks", &s.Checks},
 		{"nodes", &s.Nodes}, {"clients", &s.Clients}, {"keys", &s.Keys}, {"callers", &s.Callers}, {"ops", &s.Ops},
-		{"faults", &s.Faults}, {"calls", &s.Calls}, {"fault-budget", (*budget)(&s.FaultBudget)}, {"known", &s.Known},
+		{"faults", &s.Faults}, {"calls", &s.Calls}, {"fault-budget", (*budget)(&s.FaultBudget)},
 	}
 }
 
@@ -171,10 +168,6 @@ func (s *Spec) Set(name, value string) (err error) {
 		if err := field.UnmarshalText([]byte(value)); err != nil {
 			return err
 		}
-	case *Known:
-		if *field, err = ParseKnown(value); err != nil {
-			return err
-		}
 	}
 	*s, err = s.Canonical()
 	return err
@@ -199,11 +192,10 @@ func (s Spec) OnlyClient() Spec { return Spec{Client: s.Client, Driver: s.Driver
 // ClientName returns a display name for the client: its name or its driver command.
 func (s Spec) ClientName() string { return cmp.Or(s.Client, s.Driver, Core) }
 
-// Label returns a short description of s for reports, such as "swarm" or "mix, client full". It omits Known.
+// Label returns a short description of s for reports, such as "swarm" or "mix, client full".
 func (s Spec) Label() string {
 	label := cmp.Or(s.Scenario, Mix)
 	s.Scenario = ""
-	s.Known = ""
 	for _, setting := range s.Settings() {
 		label += ", " + setting.Name + " " + setting.Value
 	}

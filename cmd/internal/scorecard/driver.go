@@ -25,7 +25,7 @@ type driver struct {
 	Name    string
 	About   string
 	Defects []defect
-	Sweep   *sweep.Chunk
+	Sweep   *sweep.Total
 
 	benchmark benchmark
 	known     spec.Known
@@ -116,7 +116,7 @@ func (d *driver) replayDefects(a *adapter.Adapter) {
 // sweep runs the first n seeds and records a problem if it finds a failure not listed in known.txt.
 func (d *driver) sweep(ctx context.Context, a *adapter.Adapter, n uint64) (err error) {
 	d.Sweep, err = sweep.Run(ctx, sweep.Options{
-		Spec: sim.Spec{Known: d.known}, Seeds: sweep.Range{To: n}, Workers: runtime.GOMAXPROCS(0), Adapter: a,
+		Known: d.known, Seeds: sweep.Range{To: n}, Workers: runtime.GOMAXPROCS(0), Adapter: a,
 	})
 	if d.Sweep.Failed() > 0 || len(d.Sweep.NewViolations()) > 0 {
 		var b strings.Builder

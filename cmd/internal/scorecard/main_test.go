@@ -107,7 +107,7 @@ func TestChart(t *testing.T) {
 
 func TestAvailabilityMayChange(t *testing.T) {
 	page := func(about string, clients ...benchmark) []byte {
-		d := &driver{Name: "d", About: about, Sweep: new(sweep.Chunk)}
+		d := &driver{Name: "d", About: about, Sweep: new(sweep.Total)}
 		text, err := render([]*driver{d}, clients)
 		require.NoError(t, err)
 		return text

@@ -28,7 +28,7 @@ func Floor(s spec.Spec, probe string) (seeds uint64) {
 		return 0
 	}
 	f := cmp.Or(rare[probe], common)
-	if s != (spec.Spec{Scenario: f.scenario, Checks: s.Checks, Known: s.Known}) {
+	if s != (spec.Spec{Scenario: f.scenario, Checks: s.Checks}) {
 		return 0
 	}
 	return f.seeds
@@ -45,7 +45,7 @@ func Floor(s spec.Spec, probe string) (seeds uint64) {
 // hide the server's misbehavior: with a single caller, for example, grants never overlap.
 func RejectionsFloor(s spec.Spec, faultyRuns uint64) uint64 {
 	const oneIn, ignoredRuns = 10, 40
-	measured := spec.Spec{Scenario: s.Scenario, Client: s.Client, Driver: s.Driver, Checks: s.Checks, Known: s.Known}
+	measured := spec.Spec{Scenario: s.Scenario, Client: s.Client, Driver: s.Driver, Checks: s.Checks}
 	if s != measured || !s.Checks.Has(spec.CheckLinearizability) {
 		return 0
 	}

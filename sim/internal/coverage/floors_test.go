@@ -31,7 +31,7 @@ func TestFloorHoldsOnlyWhereItWasMeasured(t *testing.T) {
 
 func TestRejectionsFloorHoldsForEveryClient(t *testing.T) {
 	require.EqualValues(t, 100, RejectionsFloor(spec.Spec{Scenario: spec.Mix}, 1040))
-	require.EqualValues(t, 1, RejectionsFloor(spec.Spec{Scenario: "grants-lost", Driver: "./run", Known: "busy"}, 50))
+	require.EqualValues(t, 1, RejectionsFloor(spec.Spec{Scenario: "grants-lost", Driver: "./run"}, 50))
 	require.Zero(t, RejectionsFloor(spec.Spec{Scenario: spec.Mix}, 49))
 	require.Zero(t, RejectionsFloor(spec.Spec{Scenario: "denial-too-early"}, 1000))
 	require.Zero(t, RejectionsFloor(spec.Spec{Scenario: spec.Mix, Callers: 1}, 1000))

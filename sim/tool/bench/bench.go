@@ -192,8 +192,8 @@ func (j job) runOn(r *worker.Runner) (measurement, error) {
 // Run implements [worker.Batch].
 func (j job) Run(r, _ *worker.Runner) any {
 	m := newMeter()
-	s := sim.Spec{Scenario: j.Outage, Checks: spec.CheckContract, Known: tolerated}
-	res, err := r.Run(j.Seed, sim.Config{Spec: s, Event: m.observe})
+	s := sim.Spec{Scenario: j.Outage, Checks: spec.CheckContract}
+	res, err := r.Run(j.Seed, sim.Config{Spec: s, Known: tolerated, Event: m.observe})
 	if err != nil {
 		panic(err) // The Spec is valid.
 	}

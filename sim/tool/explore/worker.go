@@ -127,7 +127,7 @@ func (t *task) checksHistories() bool { return t.checks.Has(spec.CheckLinearizab
 
 // decisive returns the failure that should end the search, or nil if all the failures can be ignored.
 func (t *task) decisive(failures []*trace.Failure) *trace.Failure {
-	return sim.Decisive(failures, sim.Spec{Checks: t.checks})
+	return sim.Decisive(failures, sim.Spec{Checks: t.checks}, "")
 }
 
 // advance takes the transition selected by from.choices and handles the outcome. To leave the current state intact, it

@@ -109,6 +109,7 @@ func (f *File) parseField(line string) (err error) {
 		f.Step, err = strconv.ParseInt(value, 10, 64)
 	case "seeded":
 		f.Seeded = true
+	case "known": // Older files store a list of known violations, which no longer applies.
 	case "preemption":
 		err = f.parsePreemption(value)
 	default:

@@ -13,8 +13,7 @@ import (
 //
 //	found ID in seed 7: go run ./cmd/ticketsim run 7
 //
-// The message names the first seed that hit the failure. Which seed that is depends on timing, and the final report may
-// pick a different seed with a simpler run.
+// The message names one of the first seeds that hit the failure. The final report may pick a seed with a simpler run.
 //
 // An Announcer ignores write errors and is not safe for concurrent use.
 type Announcer struct {
@@ -28,8 +27,8 @@ type Announcer struct {
 }
 
 // Update announces any new findings in a sweep's running totals. It also announces known violations that are occurring
-// much more often than expected. It can be used as the [sweep.Options.Progress] callback.
-func (a *Announcer) Update(total *sweep.Chunk) {
+// much more often than expected. Call it from [sweep.Options.Progress].
+func (a *Announcer) Update(total *sweep.Total) {
 	a.Findings(total.Findings)
 	for _, id := range total.ViolationIDs() {
 		if slices.Contains(a.announced, id) || !total.TooFrequent(id) {

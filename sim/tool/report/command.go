@@ -7,6 +7,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -31,27 +32,25 @@ func ShellCommand(line string, args ...string) string {
 	return line
 }
 
-// SeedCommand returns the command that runs a seed. It reproduces a result only with the code that produced it.
-func SeedCommand(seed uint64, s sim.Spec) string {
+// SeedCommand returns the command that runs a seed, with any extra flags appended. It reproduces a result only with the
+// code that produced it.
+func SeedCommand(seed uint64, s sim.Spec, flags ...string) string {
 	if scenario.ForSeed(s, seed).Scenario == scenario.Mixed(seed) {
 		s.Scenario = ""
 	}
-	return runCommand(strconv.FormatUint(seed, 10), s)
+	return runCommand(strconv.FormatUint(seed, 10), s, flags...)
 }
 
-// ResultCommand returns a command that reproduces r from its seed. To keep the command short, the --known flag lists
-// only violations that actually occurred. The command includes --repeat if the failure may take several runs to appear.
+// ResultCommand returns a command that reproduces r from its seed. The command includes --known if the run needs it,
+// and --repeat if the failure may take several runs to appear.
 func ResultCommand(r *sim.Result) string {
-	s := r.Spec
-	if r.Violations != nil { // A crashed run has no violation list to filter by.
-		s.Known, _ = s.Known.Split(r.Violations)
-	}
+	flags := KnownFlag(r.Known)
 	// An internal error may also need --repeat to reproduce. The bug could be in simulator code that is used only when
 	// a run is repeated, such as the code that copies a cluster.
 	if property.NeedsRepeat(r.Property) || r.Verdict == sim.InternalError {
-		return SeedCommand(r.Seed, s) + " --repeat"
+		flags = append(flags, "--repeat")
 	}
-	return SeedCommand(r.Seed, s)
+	return SeedCommand(r.Seed, r.Spec, flags...)
 }
 
 // ReplayCommand returns the command that replays a file, with any extra flags appended. s is the Spec that the file was
@@ -59,6 +58,14 @@ func ResultCommand(r *sim.Result) string {
 // if it appears on the command line.
 func ReplayCommand(file string, s sim.Spec, flags ...string) string {
 	return runCommand(file, s.OnlyClient(), flags...)
+}
+
+// KnownFlag returns the arguments that pass a list of known violations to ticketsim, or nil if the list is empty.
+func KnownFlag(known spec.Known) []string {
+	if known == "" {
+		return nil
+	}
+	return []string{"--known", string(known)}
 }
 
 func runCommand(target string, s sim.Spec, flags ...string) string {
@@ -77,7 +84,7 @@ func findingCommand(f *sweep.Finding, preferFile bool) string {
 	case !f.Fails() || !sweep.Reproducible(&f.Example):
 		return ""
 	case f.Runs == 0 || preferFile && f.ReplayFile != "":
-		return ReplayCommand(f.ReplayFile, f.Example.Spec)
+		return ReplayCommand(f.ReplayFile, f.Example.Spec, KnownFlag(f.ReplayKnown)...)
 	}
 	return ResultCommand(&f.Example)
 }

@@ -23,7 +23,8 @@ func Example() {
 	}
 
 	total.Build = 0 // It changes with every edit of the source.
-	r := report.Report{Totals: []*sweep.Total{{Chunk: *total}}}
+	shards := []*sweep.Result{{Dir: "findings", Total: *total}}
+	r := report.Report{Totals: []*report.Total{{Total: *total, Name: total.Label(), Shards: shards}}}
 	var markdown strings.Builder
 	if err := r.WriteSummary(&markdown); err != nil {
 		log.Fatal(err)
@@ -33,7 +34,7 @@ func Example() {
 	// Output:
 	// ## Passed
 	//
-	// | scenario | runs | failed | build |
-	// |---|--:|--:|---|
-	// | calm | 5 | 0 | 0000000000000000 |
+	// | directory | sweep | first seed | seeds | failed | code |
+	// |---|---|---|---|---|---|
+	// | findings | calm | 0 | 5 | 0 | build 0000000000000000 |
 }

@@ -11,17 +11,17 @@ import (
 // KnownText lists the violations that a sweep found, one per indented line, and labels them as known or new. It also
 // lists known violations that did not occur. IDs and percentages are formatted so that they can be copied into a
 // [spec.Known] list.
-func KnownText(c *sweep.Chunk) string { return rowsText(violationRows(c)) }
+func KnownText(c *sweep.Total) string { return rowsText(violationRows(c)) }
 
 // knownRows is like violationRows, but returns nil if the sweep has no list of known violations.
-func knownRows(c *sweep.Chunk) []row {
+func knownRows(c *sweep.Total) []row {
 	if c.Known == "" {
 		return nil
 	}
 	return violationRows(c)
 }
 
-func violationRows(c *sweep.Chunk) []row {
+func violationRows(c *sweep.Total) []row {
 	var known, unseen, fresh []row
 	for _, id := range c.ViolationIDs() {
 		o := c.Violations[id]
@@ -31,7 +31,7 @@ func violationRows(c *sweep.Chunk) []row {
 			share, _ := c.Known.Percentage(id)
 			why := "over three times the expected " + share.String()
 			if c.Percentage(id) <= 3*share {
-				why += " in one directory"
+				why += " in one shard"
 			}
 			command := ruleCommand(c, id, o.FirstSeed)
 			fresh = append(fresh, row{Label: "too often", Items: []string{text, why, command}})
@@ -51,7 +51,7 @@ func violationRows(c *sweep.Chunk) []row {
 //
 // A violation can break several rules, but its ID mentions just one. If no violation ID mentions ruleID, we cannot tell
 // which violation broke the rule. In that case, onlyKnown returns true only if every violation in the sweep is known.
-func onlyKnown(c *sweep.Chunk, ruleID string) bool {
+func onlyKnown(c *sweep.Total, ruleID string) bool {
 	namesRule := spec.KnownOf(ruleID).Accepts
 	if !slices.ContainsFunc(c.ViolationIDs(), namesRule) {
 		return len(c.Violations) > 0 && len(c.NewViolations()) == 0

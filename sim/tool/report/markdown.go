@@ -16,7 +16,8 @@ const (
 )
 
 // WriteSummary writes the report as Markdown for a GitHub job summary. The output starts with the verdict, the top
-// finding, test statistics and the status of each rule. It then lists as many findings as fit in 900 kB.
+// finding, the earlier nights, test statistics and the status of each rule. It then lists as many findings as fit in
+// 900 kB.
 func (r *Report) WriteSummary(w io.Writer) error {
 	var b strings.Builder
 	if r.Failed == "" {
@@ -25,13 +26,9 @@ func (r *Report) WriteSummary(w io.Writer) error {
 		fmt.Fprintf(&b, "## Not passed: %s\n\n", escapeMarkdown(r.Failed))
 	}
 
-	b.WriteString("| scenario | runs | failed | build |\n|---|--:|--:|---|\n")
-	for _, t := range r.Totals {
-		fmt.Fprintf(&b, "| %s | %s | %s | %v |\n",
-			escapeMarkdown(t.Label()), FormatNumber(t.Seeds), FormatNumber(t.Failed()), t.Build)
-	}
-	if when := r.whenText(); when != "" {
-		fmt.Fprintf(&b, "\n%s\n", escapeMarkdown(when))
+	b.WriteString(r.directoryTable().markdown())
+	if night := r.NightText(); night != "" {
+		fmt.Fprintf(&b, "\n%s\n", escapeMarkdown(night))
 	}
 	b.WriteString(stepsMarkdown(r.Steps))
 
@@ -45,11 +42,15 @@ func (r *Report) WriteSummary(w io.Writer) error {
 		b.WriteString("\n### Top finding\n\n" + codeBlock(text) + commandBlock(f))
 	}
 
+	if history := r.historyTable(); history != nil {
+		b.WriteString("\n### Earlier nights\n\n" + history.markdown())
+	}
+
 	for _, t := range r.Totals {
 		rows := detailRows(&t.Summary, escapeMarkdown(t.ClientName()))
-		fmt.Fprintf(&b, "\n### What %s tested\n\n%s", escapeMarkdown(t.Label()), rowsMarkdown(rows))
-		b.WriteString(rowsMarkdown(knownRows(&t.Chunk)))
-		b.WriteString(scorecardMarkdown(&t.Chunk))
+		fmt.Fprintf(&b, "\n### What %s tested\n\n%s", escapeMarkdown(t.Name), rowsMarkdown(rows))
+		b.WriteString(rowsMarkdown(knownRows(&t.Total)))
+		b.WriteString(scorecardMarkdown(&t.Total))
 	}
 
 	if len(r.Findings) > 0 {

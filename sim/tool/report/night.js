@@ -59,7 +59,7 @@ function drawHeadline() {
   const headline = n === 1 ? 'One distinct failure.' : `${n} distinct failures. Start with the first.`;
   return html('header',
     html('p.where', html('span', 'ticketsim'), html('span', count(runs, 'run')),
-      night.builds?.map(build => html('span', 'build ', html('b', build))), html('span', night.began)),
+      html('span', night.night)),
     html('h1', n > 0 ? headline : failedSteps.length > 0 ? `${count(failedSteps.length, 'step')} did not pass.` :
       reasons ? 'Not passed.' : 'No failures.'),
     reasons && html('p.rule', html('b.bad', reasons)),
@@ -97,6 +97,14 @@ function drawScorecard({label, rows}, i) {
     html('td', row.statement, row.command && command(row.command))));
   return html('details.scorecard', {open: i === 0}, html('summary', label),
     table(['rule', 'result', 'what it requires'], lines));
+}
+
+// drawList draws a table of text, whose first row holds the headings.
+function drawList(name, more, rows) {
+  if (!rows) return '';
+  const [heads, ...body] = rows;
+  return html('section.list', title(name, more),
+    table(heads, body.map(cells => html('tr', cells.map(cell => html('td', cell))))));
 }
 
 function drawScenarios() {
@@ -140,6 +148,8 @@ fill(document.getElementById('night-page'),
   drawHeadline(),
   html('ol.findings', night.findings.map(drawFinding)),
   drawSteps(),
+  drawList('Sweeps', 'a seed is valid only with its code', night.directories),
+  drawList('Earlier nights', 'they do not affect the verdict', night.history),
   html('section', title('What was tested', 'in all runs'), drawSummary(night.summary)),
   html('section', title('Scorecard', 'how many seeds exercised each rule'), night.scorecards?.map(drawScorecard)),
   html('div.halves', drawScenarios(), drawFaults()),

@@ -15,18 +15,19 @@ import (
 
 // sweepPageData is the data that night.js renders as the sweep report.
 type sweepPageData struct {
-	Builds     []sim.Hash    `json:"builds"` // latest build of each client
-	Began      string        `json:"began"`  // sentence giving the start time of the latest sweep
-	Total      sweep.Sum     `json:"total"`  // totals across all sweeps of Builds, excluding findings
-	Failed     uint64        `json:"failed"`
-	Summary    []row         `json:"summary"`
-	Scorecards []scorecard   `json:"scorecards"`
-	Findings   []findingRow  `json:"findings"`
-	Scenarios  []scenarioRow `json:"scenarios"`
-	Core       bool          `json:"core"`    // whether the core was swept; if so, its coverage is shown
-	Missing    []string      `json:"missing"` // required coverage probes that were never hit
-	JobSteps   []Step        `json:"job_steps"`
-	Reasons    string        `json:"reasons"` // see [Report.Failed]
+	Night       string        `json:"night"` // see [Report.NightText]
+	Directories table         `json:"directories"`
+	History     table         `json:"history"`
+	Total       sweep.Sum     `json:"total"` // totals across all sweeps, excluding findings
+	Failed      uint64        `json:"failed"`
+	Summary     []row         `json:"summary"`
+	Scorecards  []scorecard   `json:"scorecards"`
+	Findings    []findingRow  `json:"findings"`
+	Scenarios   []scenarioRow `json:"scenarios"`
+	Core        bool          `json:"core"`    // whether the core was swept; if so, its coverage is shown
+	Missing     []string      `json:"missing"` // required coverage probes that were never hit
+	JobSteps    []Step        `json:"job_steps"`
+	Reasons     string        `json:"reasons"` // see [Report.Failed]
 }
 
 type scorecard struct {
@@ -38,7 +39,7 @@ type findingRow struct {
 	*sweep.Finding
 	Title string `json:"title"`
 	Fails bool   `json:"fails"`
-	State string `json:"state"` // headline; empty if the latest build's seeds hit the finding
+	State string `json:"state"` // headline; empty if the sweep's seeds hit the finding
 	File  string `json:"file"`  // result of running the replay file; see fileText
 	Rule  string `json:"rule"`  // text of the violated rule or property
 	Steps int64  `json:"steps"` // length of the shortest failing run
@@ -57,23 +58,23 @@ const runPagesMax = 20
 // findings, the file also embeds a page that visualizes the failing run.
 func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{Title: "ticketsim: sweep report"}
-	data := sweepPageData{JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed, Began: r.whenText()}
+	data := sweepPageData{
+		Night: r.NightText(), Directories: r.directoryTable(), History: r.historyTable(),
+		JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed,
+	}
 
 	sum := &data.Total
 	var clients []string
 	for _, t := range r.Totals {
 		data.Core = data.Core || t.OnlyClient() == sim.Spec{}
-		data.Missing = append(data.Missing, t.NotCovered()...)
-		data.Scenarios = append(data.Scenarios, scenarioRows(t)...)
-		data.Scorecards = append(data.Scorecards, scorecard{Label: t.Label(), Rows: scoreRows(&t.Chunk)})
-		data.Summary = append(data.Summary, knownRows(&t.Chunk)...)
+		for _, s := range t.Shards {
+			data.Missing = append(data.Missing, s.NotCovered()...)
+		}
+		data.Scenarios = append(data.Scenarios, scenarioRows(&t.Total)...)
+		data.Scorecards = append(data.Scorecards, scorecard{Label: t.Name, Rows: scoreRows(&t.Total)})
+		data.Summary = append(data.Summary, knownRows(&t.Total)...)
 		sum.Add(&t.Sum)
-		if !slices.Contains(data.Builds, t.Build) {
-			data.Builds = append(data.Builds, t.Build)
-		}
-		if !slices.Contains(clients, t.ClientName()) {
-			clients = append(clients, t.ClientName())
-		}
+		clients = addOnce(clients, t.ClientName())
 	}
 	data.Failed = sum.Failed()
 	data.Summary = append(detailRows(&sum.Summary, clients...), data.Summary...)
@@ -96,6 +97,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		if err == nil && row.Fails && i < runPagesMax && r.Session.CanRun(file.Spec) {
 			// The page needs a run that actually fails. Session.Replay looks for one by trying the file and random
 			// variations of it. The search may come up empty if the sweep used a different build.
+			r.Session.Known = f.ReplayKnown
 			if again := r.Session.Replay(file, false); again.State.Fails() {
 				if err := p.addRunPage(fmt.Sprint("page-", i), Explain(r.Session, again.File), &row); err != nil {
 					return err
@@ -125,7 +127,7 @@ func (p *page) addRunPage(id string, r *Run, row *findingRow) error {
 // scenarioRows breaks a total down by scenario.
 func scenarioRows(t *sweep.Total) (rows []scenarioRow) {
 	for _, name := range slices.Sorted(maps.Keys(t.Scenarios)) {
-		s := t.Chunk
+		s := t.Spec
 		s.Scenario = name
 		row := scenarioRow{Name: s.Label(), Runs: t.Scenarios[name]}
 		for _, f := range t.Findings {

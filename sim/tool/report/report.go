@@ -18,8 +18,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/google/renameio/v2/maybe"
@@ -27,113 +25,75 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// A Report holds the results of sweeps, ready to be written in several formats.
+// A Report describes one nightly run, and can be written in several formats. See [Read].
 type Report struct {
-	Failed   string          // why the sweeps did not pass; empty if they did
-	Totals   []*sweep.Total  // one total per Spec and build, most failures first
-	Findings []sweep.Finding // see [sweep.Ranked]
-	Steps    []Step          // outcomes of other CI steps
-	Session  *sweep.Session  // replays findings to generate their HTML pages; may be nil
+	Failed  string         // why the report does not pass; empty if it does
+	Session *sweep.Session // replays findings to generate their HTML pages; may be nil
 
-	NightlyID string    // the requested nightly run ID, or ""
-	LeftOut   []string  // clients omitted because they were not swept in that nightly run
-	Began     time.Time // when the latest sweep began; zero if there is none
+	Night    string          // ID of the nightly run; empty if it has none
+	Began    time.Time       // when its first sweep or step began; zero if nothing counts
+	Totals   []*Total        // the sweeps that count, most failures first
+	Findings []sweep.Finding // their findings; see [sweep.Findings]
+	Steps    []Step          // the other CI steps that count
 
-	Gaps       []sweep.Gap // see [sweep.Results.Gaps]
-	Unfinished []string    // see [sweep.Results.Unfinished]
-	Stale      []string    // see [sweep.Results.Stale]
-}
+	// OtherNights lists the directories whose sweep or step belongs to another nightly run. If Mixed is set, no run was
+	// requested, so they count, and the report is incomplete. Otherwise they do not count.
+	OtherNights []string
+	Mixed       bool
 
-// New builds a report from the results of any number of clients and builds. The caller sets Failed, Steps and Session.
-//
-// If nightlyID is not empty, the report covers only the clients tested in that nightly run, and Gaps covers only that
-// run. Without this filter, a retired client's old results would affect every future report.
-//
-// If there are no results for nightlyID, the report covers all clients and records the missing run in Gaps.
-func New(nightlyID string, all ...*sweep.Results) *Report {
-	r := &Report{NightlyID: nightlyID}
-	hasNight := func(results *sweep.Results) bool { return results.HasNightlyID(nightlyID) }
-	anyHasNight := slices.ContainsFunc(all, hasNight)
-	if nightlyID != "" && !anyHasNight {
-		r.Gaps = []sweep.Gap{{NightlyID: nightlyID}}
-	}
-
-	for _, results := range all {
-		if nightlyID != "" {
-			if anyHasNight && !hasNight(results) {
-				r.LeftOut = append(r.LeftOut, results.Client().ClientName())
-				continue
-			}
-			results.SetNightlyID(nightlyID)
-		}
-		if began := results.Began(); began.After(r.Began) {
-			r.Began = began
-		}
-		r.Totals = append(r.Totals, results.Totals()...)
-		r.Findings = append(r.Findings, results.Findings()...)
-		r.Gaps = append(r.Gaps, results.Gaps()...)
-		r.Unfinished = append(r.Unfinished, results.Unfinished()...)
-		r.Stale = append(r.Stale, results.Stale()...)
-	}
-	slices.SortStableFunc(r.Totals, func(a, b *sweep.Total) int { return cmp.Compare(b.Failed(), a.Failed()) })
-
-	r.Findings = sweep.Ranked(r.Findings)
-	for i := range r.Findings {
-		r.Findings[i].Command = findingCommand(&r.Findings[i], false)
-	}
-	return r
+	History []Night // earlier nightly runs, latest first; they never affect the verdict
 }
 
 // WriteJSON writes the report as a JSON object with these fields:
 //
-//   - "failed": why the sweeps did not pass; omitted if they passed
-//   - "sweeps": a [sweep.Total] for each Spec and build, with [RuleCommands] added and findings and probes removed
+//   - "failed": why the report does not pass; omitted if it does
+//   - "night" and "began": the nightly run's ID and start time
+//   - "sweeps": a list of [Total], with [RuleCommands] added and findings and probes removed
+//   - "directories": each directory's starting seed, code and result
 //   - "findings": a list of [sweep.Finding]
-//   - "gaps": a list of [sweep.Gap]
 //   - "steps": a list of [Step]
+//   - "other_nights": see Report.OtherNights
+//   - "history": a list of [Night]
 func (r *Report) WriteJSON(w io.Writer) error {
 	type total struct {
-		*sweep.Total
+		Total
 		Commands map[string]string `json:"rule_commands,omitempty"`
 	}
+	type directory struct {
+		Dir   string      `json:"dir"`
+		Shard sweep.Shard `json:"shard,omitzero"`
+		First uint64      `json:"first"`
+		Seeds uint64      `json:"seeds"`
+		sweep.Code
+		Verdict *sweep.Verdict `json:"verdict,omitempty"`
+	}
 	doc := struct {
-		Failed   string          `json:"failed,omitempty"`
-		Sweeps   []total         `json:"sweeps"`
-		Findings []sweep.Finding `json:"findings"`
-		Gaps     []sweep.Gap     `json:"gaps,omitempty"`
-		Steps    []Step          `json:"steps,omitempty"`
-	}{Failed: r.Failed, Gaps: r.Gaps, Steps: r.Steps, Findings: r.Findings}
+		Failed      string          `json:"failed,omitempty"`
+		Night       string          `json:"night,omitempty"`
+		Began       time.Time       `json:"began,omitzero"`
+		Sweeps      []total         `json:"sweeps"`
+		Directories []directory     `json:"directories"`
+		Findings    []sweep.Finding `json:"findings"`
+		Steps       []Step          `json:"steps,omitempty"`
+		OtherNights []string        `json:"other_nights,omitempty"`
+		History     []Night         `json:"history,omitempty"`
+	}{
+		Failed: r.Failed, Night: r.Night, Began: r.Began, Findings: r.Findings, Steps: r.Steps,
+		OtherNights: r.OtherNights, History: r.History,
+	}
 
 	for _, t := range r.Totals {
 		abridged := *t
 		abridged.Findings, abridged.Probes = nil, nil
-		doc.Sweeps = append(doc.Sweeps, total{Total: &abridged, Commands: RuleCommands(&t.Chunk)})
+		doc.Sweeps = append(doc.Sweeps, total{Total: abridged, Commands: RuleCommands(&t.Total)})
+		for _, s := range t.Shards {
+			doc.Directories = append(doc.Directories, directory{s.Dir, s.Flags.Shard, s.First, s.Seeds, s.Code, s.Verdict})
+		}
 	}
 
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "\t")
 	return enc.Encode(doc)
-}
-
-// whenText returns a note saying which nightly run the report covers and when the latest sweep began. This helps
-// readers recognize a stale report. The note is empty if there are no sweeps.
-func (r *Report) whenText() string {
-	if r.Began.IsZero() {
-		return ""
-	}
-	text := "The latest sweep began on " + r.Began.UTC().Format("2006-01-02 at 15:04 UTC.")
-	if r.NightlyID != "" {
-		text = fmt.Sprintf("This report covers nightly run %s. %s", r.NightlyID, text)
-	}
-	return strings.TrimSpace(text + " " + r.LeftOutText())
-}
-
-// LeftOutText returns a sentence that names the clients in r.LeftOut, or "" if there are none.
-func (r *Report) LeftOutText() string {
-	if len(r.LeftOut) == 0 {
-		return ""
-	}
-	return "Omitted clients (not swept in this nightly run): " + strings.Join(r.LeftOut, ", ") + "."
 }
 
 // Names of the report files. Keep them in sync with .ci/steps.sh.

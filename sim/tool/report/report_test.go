@@ -25,7 +25,8 @@ const hostile = "</summary>\n```\n<script>alert(1)</script> | [a](b) \x00\x1b[31
 
 // hostileReport returns a report whose texts contain markup and try to close every kind of block.
 func hostileReport(findings int) *Report {
-	r := &Report{Failed: hostile, Totals: []*sweep.Total{{Chunk: sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix}}}}}
+	r := &Report{Failed: hostile, Totals: []*Total{{Name: hostile, Shards: []*sweep.Result{{Dir: hostile}}}}}
+	r.History = []Night{{Commits: []string{hostile}, Findings: []string{hostile}}}
 	for i := range findings {
 		r.Findings = append(r.Findings, sweep.Finding{
 			ID: fmt.Sprint(i, hostile), Runs: 1, Scenarios: map[string]uint64{"calm": 1},
@@ -38,9 +39,9 @@ func hostileReport(findings int) *Report {
 }
 
 func TestBrokenRuleInEveryFormat(t *testing.T) {
-	total := &sweep.Total{Chunk: sweep.Chunk{Spec: sim.Spec{Scenario: spec.Mix, Client: "./my/client"}}}
+	total := &Total{Total: sweep.Total{Spec: sim.Spec{Scenario: spec.Mix, Client: "./my/client"}}}
 	total.Summary.Scorecard[0] = summary.Tally{Checked: 9, Exercised: 5, Broken: 2, FirstSeed: 7}
-	r := &Report{Totals: []*sweep.Total{total}}
+	r := &Report{Totals: []*Total{total}}
 	for _, write := range []func(io.Writer) error{r.WriteSummary, r.WriteJUnit, r.WriteJSON} {
 		var b strings.Builder
 		require.NoError(t, write(&b))
@@ -49,7 +50,7 @@ func TestBrokenRuleInEveryFormat(t *testing.T) {
 }
 
 func TestScorecardCountsEvaluations(t *testing.T) {
-	var c sweep.Chunk
+	var c sweep.Total
 	c.Summary.Scorecard[rule.Backoff] = summary.Tally{Checked: 9, Exercised: 3, Evaluations: 1000}
 	require.Contains(t, ScorecardText(&c), "held in 3 seeds, 1,000 times")
 }
@@ -81,7 +82,7 @@ func TestOnlyFailuresHaveCommands(t *testing.T) {
 // The mix never selects an outage, so no command may omit this scenario, whatever the seed.
 func TestCommandsKeepTheScenario(t *testing.T) {
 	const want = "ticketsim run 7 --scenario no-outage"
-	c := &sweep.Chunk{Spec: sim.Spec{Scenario: "no-outage", Known: "match=1%"}}
+	c := &sweep.Total{Spec: sim.Spec{Scenario: "no-outage"}, Known: "match=1%"}
 	c.Seeds = 20
 	c.Summary.Scorecard[rule.Match] = summary.Tally{Checked: 20, Exercised: 20, Broken: 10, FirstSeed: 7}
 	c.Violations = map[string]sweep.Occurrences{"match": {Runs: 10, FirstSeed: 7}}
@@ -98,7 +99,7 @@ func TestScenarioRowsAreCounts(t *testing.T) {
 	total, err := sweep.Run(t.Context(), sweep.Options{Spec: sim.Spec{Ops: 4}, Seeds: sweep.Range{To: 30}, Workers: 1})
 	require.NoError(t, err)
 	var runs uint64
-	for _, row := range scenarioRows(&sweep.Total{Chunk: *total}) {
+	for _, row := range scenarioRows(total) {
 		runs += row.Runs
 	}
 	require.EqualValues(t, 30, runs)

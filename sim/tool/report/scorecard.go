@@ -25,7 +25,7 @@ type scoreRow struct {
 
 func (r *scoreRow) result() string { return strings.TrimSpace(string(r.Status) + " " + r.Detail) }
 
-func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
+func scoreRows(c *sweep.Total) (rows []scoreRow) {
 	for i, t := range c.Summary.Scorecard {
 		id := rule.Contract[i].ID
 		row := scoreRow{Rule: id, Statement: rule.Contract[i].Text, Status: t.Status()}
@@ -52,13 +52,12 @@ func scoreRows(c *sweep.Chunk) (rows []scoreRow) {
 //
 // ruleCommand returns "" if the sweep detected nondeterminism, because rerunning the seed might not reproduce the
 // violation.
-func ruleCommand(c *sweep.Chunk, id string, seed uint64) string {
+func ruleCommand(c *sweep.Total, id string, seed uint64) string {
 	if slices.ContainsFunc(c.Findings, func(f sweep.Finding) bool { return property.NeedsRepeat(f.Example.Property) }) {
 		return ""
 	}
 	s := c.Spec
 	id, _, _ = strings.Cut(id, trace.IDSeparator)
-	s.Known = ""
 	s.Checks = spec.Checks(rule.SetOf(id))
 	for i := range (rule.SetOf(id) & rule.OfContract).All {
 		if c.Summary.Scorecard[i].Unobservable > 0 { // The rule cannot be selected by itself for this client.
@@ -69,7 +68,7 @@ func ruleCommand(c *sweep.Chunk, id string, seed uint64) string {
 }
 
 // RuleCommands maps each invariant violated in c to a command that reproduces its first violation.
-func RuleCommands(c *sweep.Chunk) map[string]string {
+func RuleCommands(c *sweep.Total) map[string]string {
 	commands := map[string]string{}
 	for _, row := range scoreRows(c) {
 		if row.Command != "" {
@@ -80,7 +79,7 @@ func RuleCommands(c *sweep.Chunk) map[string]string {
 }
 
 // ScorecardText returns a table with the status of every invariant in c, and a command for each broken one.
-func ScorecardText(c *sweep.Chunk) string {
+func ScorecardText(c *sweep.Total) string {
 	const format = "  %-20s  %s\n"
 	var b strings.Builder
 	b.WriteString("contract rules, and how many seeds exercised each:\n")
@@ -143,7 +142,7 @@ func ruleRows(s *summary.Scorecard) []row {
 }
 
 // scorecardMarkdown renders the scorecard as a table, which is collapsed unless a rule is broken.
-func scorecardMarkdown(c *sweep.Chunk) string {
+func scorecardMarkdown(c *sweep.Total) string {
 	var b strings.Builder
 	b.WriteString("| rule | result | to reproduce |\n|---|---|---|\n")
 	for _, row := range scoreRows(c) {
@@ -161,8 +160,8 @@ func scorecardMarkdown(c *sweep.Chunk) string {
 
 // scorecardSuite renders the scorecard as a JUnit suite with one test case per rule. Untested rules and rules with only
 // known violations are marked as skipped.
-func scorecardSuite(c *sweep.Chunk) junitSuite {
-	s := junitSuite{Name: "rules of " + c.Label()}
+func scorecardSuite(name string, c *sweep.Total) junitSuite {
+	s := junitSuite{Name: "rules of " + name}
 	for _, row := range scoreRows(c) {
 		switch test := s.testCase(row.Rule); {
 		case row.Status == summary.Held:

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,9 @@ import (
 // a [Step]. The file is empty until the step finishes, and then contains a decimal number or the word "skipped".
 const StepFile = "exit-status"
 
+// nightFile is written once, when a step is first marked as unfinished.
+const nightFile = "night"
+
 // Special values of Step.Status for steps that have no exit status.
 const (
 	Unfinished = -1 // the step never started or was killed
@@ -24,16 +28,27 @@ const (
 const tailBytes = 8 << 10
 
 // A Step is the outcome of one step of a CI job, such as running the model checker or the unit tests. It is stored as a
-// directory containing a [StepFile] and optional "stdout" and "stderr" files.
+// directory containing a [StepFile]. The optional files "night", "stdout" and "stderr" hold the ID of the step's nightly
+// run and the step's output.
 type Step struct {
 	Name   string `json:"name"`             // the name of the directory
 	Status int    `json:"status"`           // the exit status, Unfinished or Skipped
 	Output string `json:"output,omitempty"` // last 8 KiB each of stdout and stderr; empty if Status is 0
+
+	origin
 }
 
 // ReadStep reads the step in dir. It returns an error if a file is unreadable or the [StepFile] is missing.
 func ReadStep(dir string) (Step, error) {
-	s := Step{Name: filepath.Base(dir)}
+	s := Step{Name: filepath.Base(dir), origin: origin{dir: dir}}
+	if info, err := os.Stat(filepath.Join(dir, nightFile)); !errors.Is(err, os.ErrNotExist) {
+		night, readErr := readTail(filepath.Join(dir, nightFile))
+		if err := cmp.Or(err, readErr); err != nil {
+			return s, err
+		}
+		s.night, s.began = strings.TrimSpace(night), info.ModTime()
+	}
+
 	text, err := readTail(filepath.Join(dir, StepFile))
 	if err != nil {
 		return s, err

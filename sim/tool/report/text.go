@@ -130,17 +130,13 @@ func details(f *sweep.Finding) string {
 	if f.FaultyServer {
 		runs += "; all of these runs had a faulty server, so use --shrink to see whether the failure depends on it"
 	}
-	text += trace.Wrap(runs, 8)
-	if f.Note != "" {
-		text += trace.Wrap("    "+f.Note, 8)
-	}
-	return text
+	return text + trace.Wrap(runs, 8)
 }
 
-// fileText describes the result of replaying f's file. If the sweep's own seeds hit f, it returns only f.Note.
+// fileText describes the result of replaying f's file. If the sweep's own seeds hit f, it returns "".
 func fileText(f *sweep.Finding) string {
 	if f.Runs > 0 {
-		return f.Note
+		return ""
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%s %s; %s", f.ReplayFile, f.Replay, f.Note), "; ")
 }
@@ -177,4 +173,17 @@ func Plural[N int | int64 | uint64](n N, noun string) string {
 		return text + "es"
 	}
 	return text + "s"
+}
+
+// List joins the first items with commas, up to the given limit, and counts the rest.
+func List[T any](items []T, limit int) string {
+	var names []string
+	for _, item := range items[:min(len(items), limit)] {
+		names = append(names, fmt.Sprint(item))
+	}
+	list := strings.Join(names, ", ")
+	if more := len(items) - len(names); more > 0 {
+		list += fmt.Sprintf(" and %d more", more)
+	}
+	return list
 }

@@ -6,12 +6,14 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/internal/worker"
 )
 
 // A batch is a range of seeds to run with one Spec. A worker process can run a whole batch and send back just the Sum.
 type batch struct {
 	sim.Spec     // validated and in canonical form
+	Known        spec.Known
 	Seeds        Range
 	UntilFailure bool   // stop after the first seed that fails
 	SweepFrom    uint64 // the first seed of the sweep
@@ -24,7 +26,7 @@ func init() {
 
 // Run runs b inside a worker process. It implements [worker.Batch].
 func (b batch) Run(primary, verifier *worker.Runner) any {
-	return b.runOn(&Session{runner: primary}, &Session{runner: verifier})
+	return b.runOn(&Session{Known: b.Known, runner: primary}, &Session{Known: b.Known, runner: verifier})
 }
 
 // runOn runs the batch on the primary session and returns the combined results. It uses the verifier session to rerun:
@@ -73,8 +75,10 @@ type batchRunner struct {
 	examined map[string]examination // keyed by finding ID
 }
 
-func newBatchRunner(a *adapter.Adapter) *batchRunner {
-	return &batchRunner{primary: NewSession(a), verifier: NewSession(a), examined: map[string]examination{}}
+func newBatchRunner(a *adapter.Adapter, known spec.Known) *batchRunner {
+	primary := NewSession(a)
+	primary.Known = known
+	return &batchRunner{primary: primary, verifier: primary.fresh(), examined: map[string]examination{}}
 }
 
 func (w *batchRunner) close() {
@@ -125,7 +129,7 @@ func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 		return whole.(Sum), false, nil
 	}
 
-	if b.Seeds.len() == 1 {
+	if b.Seeds.Len() == 1 {
 		// Rerun the seed through Session.Run, which locates the crash and converts it to a result.
 		sum = b.runOn(w.primary, w.verifier)
 	} else {
@@ -144,7 +148,7 @@ func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 // runOneByOne sends each of b's seeds to the worker process as a separate batch, stopping after the first crash.
 func (w *batchRunner) runOneByOne(b batch) (sum Sum, err error) {
 	for seed := b.Seeds.From; seed < b.Seeds.To; seed++ {
-		one, crashed, err := w.runInWorker(batch{Spec: b.Spec, Seeds: Range{From: seed, To: seed + 1}})
+		one, crashed, err := w.runInWorker(batch{Spec: b.Spec, Known: b.Known, Seeds: Range{From: seed, To: seed + 1}})
 		sum.Add(&one)
 		if crashed || err != nil {
 			return sum, err
@@ -169,10 +173,9 @@ func (w *batchRunner) examineFindings(sum *Sum) {
 			sum.moveRuns(f.Example.Verdict, fresh.Verdict, f.Runs)
 			f.setExample(&fresh)
 		} else if fresh.Seed == f.Example.Seed {
-			// The rerun confirmed the failure. Use its evidence and violations, which include the results of the
-			// determinism check. We compare seeds because w.examine may return a cached result for a different seed.
+			// The rerun confirmed the failure. Use its evidence, which includes the result of the determinism check. We
+			// compare seeds because w.examine may return a cached result for a different seed.
 			f.Example.Evidence = fresh.Evidence
-			f.addViolations(fresh.Violations)
 		}
 		sum.addFindings(f)
 	}
@@ -197,7 +200,7 @@ func (w *batchRunner) examine(f *Finding) sim.Result {
 		return e.fresh
 	}
 
-	session := NewSession(w.primary.runner.Adapter)
+	session := w.primary.fresh()
 	defer session.Close()
 	fresh := session.CheckDeterminism(f.Example)
 

@@ -69,7 +69,7 @@ func TestClientIsBlamed(t *testing.T) {
 				return &unruly{Core: m, bug: bug}, err
 			})
 			seeds := sweep.Range{To: 4}
-			total, _ := run(sweep.Options{Spec: shortRun, Seeds: seeds, Workers: 1, Adapter: a})
+			total := run(sweep.Options{Spec: shortRun, Seeds: seeds, Workers: 1, Adapter: a})
 			require.NotEmpty(t, total.Findings)
 			for _, f := range total.Findings {
 				require.Equal(t, sim.Violation, f.Example.Verdict)
@@ -115,7 +115,7 @@ func TestRuleComesBeforeDeterminism(t *testing.T) {
 		return &worn{Core: m}, err
 	})
 	a.Cost = 100 // for few repetitions and little shrinking
-	total, _ := run(sweep.Options{
+	total := run(sweep.Options{
 		Spec: sim.Spec{Scenario: "calm", Ops: 16}, Seeds: sweep.Range{To: 100}, Workers: 1, Adapter: a,
 	})
 	findings := sweep.Ranked(total.Findings)

@@ -17,8 +17,7 @@ func Example() {
 		shard := sweep.Shard{Number: i, Count: 2}
 		result, err := sweep.Run(context.Background(), sweep.Options{
 			Spec:    sim.Spec{Scenario: spec.Mix, Ops: 16},
-			Seeds:   sweep.Range{To: 50},
-			Shard:   shard,
+			Seeds:   shard.Of(sweep.Range{To: 50}),
 			Workers: 2,
 		})
 		if err != nil {
@@ -29,7 +28,7 @@ func Example() {
 	}
 	fmt.Printf("%d seeds, %d failed\n", total.Seeds, total.Failed())
 	// Output:
-	// shard 0/2: 26 seeds
-	// shard 1/2: 24 seeds
+	// shard 0/2: 25 seeds
+	// shard 1/2: 25 seeds
 	// 50 seeds, 0 failed
 }

@@ -1,17 +1,19 @@
 package sweep
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"ticketing/sim"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 )
 
@@ -22,189 +24,177 @@ const (
 	filesPerIDMax = 16      // maximum number of files per failure ID in a directory
 )
 
-// runFile replays the named file at the start of a sweep. It returns the outcome as a Finding, along with any unrelated
-// failures found during the replay. A file that still reproduces its failure is added to s.files, so that the sweep
-// does not save a second file for the same failure.
-func (s *Store) runFile(name string, p *Plan) (f *Finding, others []Recording) {
-	f = &Finding{ID: name, Commit: p.Commit, ReplayFile: name, Replay: Unreadable}
+// A CommentFunc returns the comment for a replay file, given the result of its run. It must be safe for concurrent use.
+// Most callers use report.Comment.
+type CommentFunc func(*Session, *replay.File, *sim.Result) string
+
+// A savedFile is a replay file that reproduces a failure.
+type savedFile struct {
+	name  string
+	known spec.Known // see Finding.ReplayKnown
+}
+
+// Replay runs every replay file in the directory and saves the outcomes in the Result. Any other failure that turns up
+// along the way gets its own finding and replay file. If ctx is done, Replay skips the remaining files.
+func (s *Store) Replay(ctx context.Context) error {
+	var others []Recording
+	s.result.Replayed = nil
+	for _, name := range s.glob("*" + replayExt) {
+		if ctx.Err() != nil {
+			break
+		}
+		f, found := s.runFile(name)
+		s.result.Replayed = append(s.result.Replayed, f)
+		others = append(others, found...)
+	}
+
+	for _, run := range others {
+		if _, hasFile := s.files[run.Result.ID()]; hasFile {
+			continue
+		}
+		if err := s.saveOther(run); err != nil {
+			return err
+		}
+	}
+	return s.Save()
+}
+
+// runFile replays the named file. It returns the outcome as a Finding, along with any unrelated failures found during
+// the replay. A file that still reproduces its failure is added to s.files, so that the sweep does not save a second
+// file for the same failure.
+func (s *Store) runFile(name string) (f Finding, others []Recording) {
+	f = Finding{ID: name, ReplayFile: name, Replay: Unreadable}
 	f.Example.Verdict = sim.Unknown
-	path := filepath.Join(s.dir, name)
-	file, err := replay.Load(path)
+	file, err := replay.Load(s.path(name))
 	if err != nil {
 		f.Note = err.Error() + "; repair or delete it"
 		return f, nil
 	}
 
-	session := NewSession(s.adapter) // Use a new session so that earlier files cannot affect this one.
+	session := s.session.fresh()
 	defer session.Close()
-	r := session.ReplayAccepting(p.Known, file, false)
+	r := session.Replay(file, false)
+	f.Replay, f.Note, f.ReplayKnown = r.State, r.Why, r.Result.Known
+	if r.Why != "" { // Fuzzed runs took place, and any of them may have needed any entry.
+		f.ReplayKnown = session.Known
+	}
 	switch {
 	case r.State == Unreadable:
-		f.Note = path + ": " + r.Why + "; move it to the directory for that client"
+		f.Note = s.path(name) + ": " + r.Why + "; move it to the directory for that client"
 		f.Example.Spec = file.Spec
 		return f, nil
 	case !r.State.Fails():
 		// Use the recorded failure as the example, since a passing result would not show what was fixed.
 		r.Result = sim.Result{Spec: file.Spec, Verdict: file.Verdict, Property: file.Property, Symptom: file.Symptom}
 	case file.Expects(r.Result):
-		s.files[r.Result.ID()] = name
+		s.files[r.Result.ID()] = savedFile{name, f.ReplayKnown}
 	}
 	f.setExample(&r.Result)
-	// Identify the finding by the failure ID recorded in the file, even if the replay now fails differently. If the
-	// file records a passing run, there is no failure ID, so use the file name.
-	f.ID = cmp.Or(file.ID(), name)
-	f.Replay, f.Note = r.State, r.Why
-	f.addViolations(r.Result.Violations)
+	if r.Result.Verdict == sim.Pass { // There is no failure ID.
+		f.ID = name
+	}
 	return f, r.Others
 }
 
-// runFiles replays every file in the directory at the start of a sweep and returns the outcomes as findings. Any new
-// failure discovered along the way gets its own finding and replay file.
-func (s *Store) runFiles(p *Plan) (findings []*Finding, err error) {
-	var others []Recording
-	names, _ := fs.Glob(os.DirFS(s.dir), "*"+replayExt) // The pattern is valid.
-	for _, name := range names {
-		f, found := s.runFile(name, p)
-		findings = append(findings, f)
-		others = append(others, found...)
-	}
-
-	for _, run := range append(others, s.rerunSecondary(p)...) {
-		if _, hasFile := s.files[run.Result.ID()]; hasFile {
-			continue
-		}
-		f, err := s.saveOther(run, p)
-		if err != nil {
-			return nil, err
-		}
-		findings = append(findings, f)
-	}
-	return findings, nil
-}
-
-// rerunSecondary checks whether secondary violations from earlier builds still occur. It reruns one seed for each
-// violation and returns the runs that fail.
-//
-// A violation is secondary if it was never the first failure in a run. Secondary violations have no replay files.
-// Without this check, we would lose track of them as soon as the first failure was fixed.
-func (s *Store) rerunSecondary(p *Plan) (failed []Recording) {
-	seen := map[string]bool{}
-	for _, t := range slices.Backward(s.totals) {
-		for _, f := range t.Findings {
-			seen[f.ID] = true
-		}
-		for _, id := range t.ViolationIDs() {
-			if t.Build == p.Build || seen[id] || t.Known.Union(p.Known).Accepts(id) {
-				continue
-			}
-			seen[id] = true
-
-			c := sim.Config{Spec: t.Spec}
-			c.Known = p.Known
-			session := NewSession(s.adapter)
-			file, res, err := replay.Record(session, t.Violations[id].FirstSeed, c)
-			session.Close()
-			if err == nil && res.Fails() { // An error means that this build no longer supports the Spec.
-				failed = append(failed, Recording{res, file})
-			}
-		}
-	}
-	return failed
-}
-
 // saveOther saves a failure that was found while checking an earlier finding.
-func (s *Store) saveOther(run Recording, p *Plan) (*Finding, error) {
+func (s *Store) saveOther(run Recording) error {
 	name := s.newFileName(&run.Result)
 	if name == "" {
-		return nil, fmt.Errorf("%s: cannot save a run that fails with %s: delete some of the %d files with that ID",
-			s.dir, run.Result.ID(), filesPerIDMax)
+		return fmt.Errorf("%s: cannot save a run that fails with %s: delete some of the %d files with that ID",
+			s.result.Dir, run.Result.ID(), filesPerIDMax)
 	}
-	session := NewSession(s.adapter)
-	defer session.Close()
-	run.File.Locate(session)
-	run.File.Build = p.Build
-	run.File.Comment = s.comment(session, run.File, &run.Result)
-
-	f := &Finding{
-		Commit: p.Commit, ReplayFile: name, Replay: StillFails, Note: "found while checking an earlier finding",
-	}
-	f.addViolations(run.Result.Violations)
+	f := Finding{ReplayFile: name, ReplayKnown: run.Result.Known, Replay: StillFails}
+	f.Note = "found while checking an earlier finding"
 	f.setExample(&run.Result)
-	return f, run.File.Save(filepath.Join(s.dir, name))
+	s.result.Replayed = append(s.result.Replayed, f)
+	s.files[f.ID] = savedFile{name, f.ReplayKnown}
+
+	session := s.session.fresh()
+	defer session.Close()
+	return s.saveRun(session, name, run, "")
 }
 
-// ensureFile returns the name of a replay file that reproduces failure r, saving one if necessary. It returns "" if r
-// is not [Reproducible] or the directory already contains filesPerIDMax files with r's ID.
+// saveSeeds makes sure that a replay file reproduces each of the seeds' findings, and stores its name in the finding. A
+// finding gets no file if it is not [Reproducible] or the directory already contains filesPerIDMax files with its ID.
+//
+// Until the file is shrunk, it contains only the seed of the finding's current example. That is cheap to save, and
+// preserves the finding if the sweep is killed.
+func (s *Store) saveSeeds() error {
+	s.result.Findings = slices.Clone(s.result.Findings) // The running sweep owns the original.
+	for i := range s.result.Findings {
+		f := &s.result.Findings[i]
+		saved, ok := s.files[f.ID]
+		if !ok && Reproducible(&f.Example) {
+			saved.name = s.newFileName(&f.Example)
+		}
+		if s.isUnshrunk(saved.name) {
+			file := replay.OfSeed(&f.Example)
+			file.Build = s.result.Build
+			if err := file.Save(s.path(saved.name)); err != nil {
+				return err
+			}
+			saved.known = f.Example.Known
+			s.files[f.ID] = saved
+		}
+		f.ReplayFile, f.ReplayKnown = saved.name, saved.known
+	}
+	return nil
+}
+
+// newFileName returns an unused file name for failure r, or "" if all names are taken.
 //
 // File names are derived from the failure ID, so a failure has the same file name in every directory. If the name is
 // taken by an older file that now passes, the new file gets a numeric suffix. We keep the older file because it may be
 // the only regression test for a different bug with the same ID.
-func (s *Store) ensureFile(r *sim.Result) (name string, err error) {
-	if name, ok := s.files[r.ID()]; ok {
-		return name, nil
-	}
-	if !Reproducible(r) {
-		return "", nil
-	}
-
-	if name = s.newFileName(r); name == "" {
-		return "", nil
-	}
-	return name, s.saveSeed(filepath.Join(s.dir, name), r)
-}
-
-// newFileName registers and returns an unused file name for failure r. It returns "" if all names are taken.
 func (s *Store) newFileName(r *sim.Result) (name string) {
 	stem := fmt.Sprintf("%s-%08x", r.Property, crc32.ChecksumIEEE([]byte(r.ID())))
 	name = stem + replayExt
-	for number := 2; exists(filepath.Join(s.dir, name)); number++ {
+	for number := 2; exists(s.path(name)); number++ {
 		if number > filesPerIDMax {
 			return ""
 		}
 		name = fmt.Sprintf("%s-%d%s", stem, number, replayExt)
 	}
-	s.files[r.ID()] = name
 	return name
 }
 
-// saveSeed saves a seed-only replay file for r. This is cheap and preserves the finding if the sweep is killed.
-func (s *Store) saveSeed(path string, r *sim.Result) error {
-	file := replay.OfSeed(r)
-	file.Build = s.current.Build
-	return file.Save(path)
-}
+func (s *Store) path(name string) string { return filepath.Join(s.result.Dir, name) }
 
-// isReplaceable reports whether the Store may write a new replay file at path. This is allowed if the file is missing
-// or contains only a seed. isReplaceable returns false if path is empty, which means that the finding has no file.
-func isReplaceable(path string) bool {
-	if path == "" {
+// isUnshrunk reports whether the named replay file is missing or contains only a seed, so that the Store may replace
+// it. It returns false for the empty name, which means that the finding has no file.
+func (s *Store) isUnshrunk(name string) bool {
+	if name == "" {
 		return false
 	}
-	file, err := replay.Load(path)
+	file, err := replay.Load(s.path(name))
 	if err != nil {
 		return errors.Is(err, fs.ErrNotExist)
 	}
 	return file.Seeded
 }
 
-// saveShrunk shrinks the finding's example run and saves the result in the finding's replay file. It does nothing if
-// the file must not be overwritten; see [isReplaceable].
-//
-// If ctx is cancelled, saveShrunk saves only the seed so that a later sweep can try again. Saving a partially shrunk
-// run would prevent a retry, because the Store never overwrites a file that contains draws.
-func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
-	if !isReplaceable(f.ReplayFile) {
-		return nil
-	}
-	// Save the seed first, as a fallback in case a later step fails.
-	if err := s.saveSeed(f.ReplayFile, &f.Example); err != nil {
+// Shrink replaces the seed-only replay files of the sweep's findings with shrunk runs, working on up to the given
+// number of findings concurrently. If ctx is done, the remaining files keep their seeds.
+func (s *Store) Shrink(ctx context.Context, workers int) error {
+	s.savedAt = time.Time{} // Force a checkpoint, because shrinking can take minutes.
+	if err := s.Checkpoint(); err != nil {
 		return err
 	}
-	if ctx.Err() != nil {
+	var g errgroup.Group
+	g.SetLimit(max(1, workers))
+	for i := range s.result.Findings {
+		g.Go(func() error { return s.saveShrunk(ctx, &s.result.Findings[i]) })
+	}
+	return g.Wait()
+}
+
+// saveShrunk shrinks the finding's example run and saves the result in the finding's replay file. If ctx is done, it
+// saves nothing: a partially shrunk run would prevent a retry, because the Store never replaces a file with draws.
+func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
+	if ctx.Err() != nil || !s.isUnshrunk(f.ReplayFile) {
 		return nil
 	}
-
-	session := NewSession(s.adapter)
+	session := s.session.fresh()
 	defer session.Close()
 	file, res, err := replay.Record(session, f.Example.Seed, ConfigOf(&f.Example))
 	if err != nil {
@@ -225,14 +215,16 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 	if ctx.Err() != nil {
 		return nil
 	}
+	f.ReplayKnown = res.Known
+	return s.saveRun(session, f.ReplayFile, Recording{res, file}, end.Note(1))
+}
 
-	file.Locate(session)
-	file.Build = s.current.Build
-	file.Comment = s.comment(session, file, &res)
-	if note := end.Note(1); note != "" {
-		file.Comment += note + "\n"
-	}
-	return file.Save(f.ReplayFile)
+// saveRun saves a recorded run under the given name. The note, if any, ends the file's comment.
+func (s *Store) saveRun(session *Session, name string, run Recording, note string) error {
+	run.File.Locate(session)
+	run.File.Build = s.result.Build
+	run.File.Comment = s.comment(session, run.File, &run.Result) + note
+	return s.whileLocked(func() error { return run.File.Save(s.path(name)) })
 }
 
 // isSmall reports whether f is small enough to be saved with its draws.

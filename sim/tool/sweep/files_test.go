@@ -3,10 +3,10 @@ package sweep
 import (
 	"context"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -49,24 +49,50 @@ func slow(step func(demux.Core, demux.Time, *demux.Input) []demux.Effect) *adapt
 	return a
 }
 
-// night sweeps into dir, and returns the findings that a report reads from there.
-func (v version) night(t *testing.T, ctx context.Context, dir string, seeds Range) []Finding {
-	client := *v.client
-	client.Build = v.source
-	s, err := OpenStore(dir, &client, noComment)
-	require.NoError(t, err)
-	defer s.Close()
-	p := Plan{Build: NewSession(&client).Build(), Spec: contended, Seeds: seeds}
-	skip, err := s.Begin(p, false)
-	require.NoError(t, err)
-	o := Options{Spec: p.Spec, Seeds: seeds, Skip: skip, Workers: 1, Adapter: &client, Chunk: s.AddChunk}
-	_, err = Run(t.Context(), o)
-	require.NoError(t, err)
-	require.NoError(t, s.End(ctx, 1))
+func noComment(*Session, *replay.File, *sim.Result) string { return "" }
 
-	r := merged(t, dir)
-	require.Equal(t, s.Findings(), r.Findings())
-	return r.Findings()
+// planned returns a new sweep of the contended Spec into dir.
+func planned(dir string, seeds Range) *Result {
+	r := NewResult(contended, "", Flags{Seeds: seeds}, "")
+	r.Dir = dir
+	return r
+}
+
+// begin opens a Store for r and begins the sweep.
+func (v version) begin(t *testing.T, r *Result) *Store {
+	s, err := OpenStore(r)
+	require.NoError(t, err)
+	t.Cleanup(func() { s.Close() })
+	r.Build = sim.Hash(v.source)
+	require.NoError(t, s.Begin(v.client, noComment))
+	return s
+}
+
+// sweep runs r and returns the findings in its result file. If ctx is done, the findings are not shrunk.
+func (v version) sweep(t *testing.T, ctx context.Context, r *Result) []Finding {
+	s := v.begin(t, r)
+	defer s.Close()
+	require.NoError(t, s.Replay(t.Context()))
+	_, err := Run(t.Context(), Options{
+		Spec: r.Spec, Known: r.Known, Seeds: r.Range(), Workers: 1, Adapter: v.client,
+		Progress: func(total *Total) error {
+			r.Sum = total.Sum
+			return s.Checkpoint()
+		},
+	})
+	require.NoError(t, err)
+	require.NoError(t, s.Shrink(ctx, 1))
+	r.Verdict = &Verdict{}
+	require.NoError(t, s.Save())
+
+	saved, err := ReadResult(r.Dir, s.number)
+	require.NoError(t, err)
+	require.Equal(t, Findings(r), Findings(saved))
+	return Findings(saved)
+}
+
+func (v version) night(t *testing.T, ctx context.Context, dir string, seeds Range) []Finding {
+	return v.sweep(t, ctx, planned(dir, seeds))
 }
 
 // withFinding returns a directory in which busy has failed, and that finding.
@@ -101,7 +127,6 @@ func TestFindingFailsWhileItsFileDoes(t *testing.T) {
 
 	findings := tokenless.night(t, t.Context(), dir, Range{To: 5})
 	require.NotEqual(t, found.ID, findings[0].ID)
-	require.Equal(t, found.ID, findings[len(findings)-1].ID)
 	require.Equal(t, saved, load(t, found.ReplayFile), "another failure has replaced the file")
 }
 
@@ -126,37 +151,36 @@ func TestDamagedFileIsNotOfferedForReplay(t *testing.T) {
 	require.NoError(t, os.WriteFile(found.ReplayFile, []byte("junk\n"), 0o666))
 	findings := busy.night(t, t.Context(), dir, Range{To: 10})
 	require.Len(t, findings, 2)
-	require.Empty(t, findings[0].ReplayFile)
+	require.False(t, load(t, findings[0].ReplayFile).Seeded)
 	require.Equal(t, Unreadable, findings[1].Replay)
 }
 
 func TestFilesOfOneIDAreBounded(t *testing.T) {
-	s := open(t, t.TempDir())
-	defer s.Close()
-	failure := &sim.Result{Spec: sim.Spec{Scenario: "calm"}, Verdict: sim.Violation, Property: "match"}
+	r := planned(t.TempDir(), Range{To: 1})
+	s := correct.begin(t, r)
+	r.addResult(&sim.Result{Spec: sim.Spec{Scenario: "calm"}, Verdict: sim.Violation, Property: "match"})
 	for i := range filesPerIDMax + 1 {
 		clear(s.files) // as if all files had passed
-		name, err := s.ensureFile(failure)
-		require.NoError(t, err)
-		require.Equal(t, i == filesPerIDMax, name == "")
+		require.NoError(t, s.saveSeeds())
+		require.Equal(t, i == filesPerIDMax, r.Findings[0].ReplayFile == "")
 	}
 }
 
-func TestKilledSweepKeepsSeedAndBuild(t *testing.T) {
-	s, err := OpenStore(t.TempDir(), busy.client, noComment)
+func TestFindingIsSavedImmediately(t *testing.T) {
+	r := planned(t.TempDir(), Range{To: 10})
+	s := busy.begin(t, r)
+	require.NoError(t, s.Checkpoint())
+	total, err := Run(t.Context(), Options{Spec: r.Spec, Seeds: r.Range(), Workers: 1, Adapter: busy.client})
 	require.NoError(t, err)
-	defer s.Close()
-	p := Plan{Build: 7, Spec: contended, Seeds: Range{To: 10}}
-	_, err = s.Begin(p, false)
-	require.NoError(t, err)
-	o := Options{Spec: p.Spec, Seeds: p.Seeds, Workers: 1, Adapter: busy.client, Chunk: s.AddChunk}
-	total, err := Run(t.Context(), o)
-	require.NoError(t, err)
+	r.Sum = total.Sum
+	s.savedAt = time.Now().Add(time.Hour)
+	require.NoError(t, s.Checkpoint())
 
-	names, _ := filepath.Glob(filepath.Join(s.dir, "*"+replayExt))
-	file := load(t, names[0])
+	saved, err := ReadResult(r.Dir, 1)
+	require.NoError(t, err)
+	file := load(t, Findings(saved)[0].ReplayFile)
 	require.True(t, file.Seeded)
-	require.Equal(t, p.Build, file.Build)
+	require.Equal(t, r.Build, file.Build)
 	require.Equal(t, total.Findings[0].Example.Seed, file.Seed, "the file has the run that a report describes")
 	require.Equal(t, StillFails, NewSession(busy.client).Replay(file, false).State)
 }
@@ -171,10 +195,6 @@ func TestInterruptedSweepIsShrunkByTheNext(t *testing.T) {
 
 	busy.night(t, t.Context(), dir, Range{To: 10})
 	require.False(t, load(t, name).Seeded)
-
-	require.NoError(t, os.Remove(name))
-	busy.night(t, t.Context(), dir, Range{To: 10})
-	require.False(t, load(t, name).Seeded, "the log still has the finding")
 }
 
 func TestRanking(t *testing.T) {
@@ -207,24 +227,19 @@ func TestExampleNeedsNoFaultyServerIfPossible(t *testing.T) {
 	require.EqualValues(t, 2, sum.Findings[0].Runs)
 }
 
-// A finding that only runs in sequence show has no file. It must outlive a second compilation of the same source.
-func TestFindingWithoutFileOutlivesItsBuild(t *testing.T) {
+// A failure that appears only after other runs has no replay file.
+func TestFindingWithoutFileFailsOnlyItsOwnSweep(t *testing.T) {
 	leaky := core.New(func(o demux.Options) (demux.Core, error) {
 		m, err := demux.New(o)
 		return &aging{Core: m}, err
 	})
-	leaky.Cost = 1000 // for small chunks
+	leaky.Cost = 1000 // for small batches
 	dir := t.TempDir()
 	findings := version{10, leaky}.night(t, t.Context(), dir, Range{To: 16})
 	require.Len(t, findings, 1)
 	require.Empty(t, findings[0].ReplayFile)
 
-	findings = version{11, leaky}.night(t, t.Context(), dir, Range{From: 16, To: 18}) // too short for the leak to show
-	require.Len(t, findings, 1)
-	require.True(t, findings[0].Fails())
-	require.Contains(t, findings[0].Note, "14 more seeds")
-
-	require.Empty(t, correct.night(t, t.Context(), dir, Range{To: 14}))
+	require.Empty(t, version{10, leaky}.night(t, t.Context(), dir, Range{To: 2})) // too short for the leak to show
 }
 
 // An aging core returns wrong tokens once it has been used for many runs.

@@ -9,40 +9,36 @@ import (
 	"ticketing/model/fault"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/spec"
 	"ticketing/sim/summary"
 )
 
-// A Finding groups the failures that share a [sim.Result.ID]. It comes either from seeds that failed on the current
-// build or from a replay file that a [Store] saved on an earlier build. A run with several failures counts only toward
-// the finding for its first failure.
+// A Finding groups the failures that share a [sim.Result.ID]. It comes either from a sweep's seeds or from a replay
+// file that the sweep ran first. A run with several failures counts only toward the finding for its first failure.
 type Finding struct {
 	ID           string            `json:"id"`
-	Runs         uint64            `json:"runs"`                    // number of failing runs on the current build
+	Runs         uint64            `json:"runs"`                    // number of failing seeds
 	Scenarios    map[string]uint64 `json:"scenarios,omitempty"`     // the failing runs by scenario
 	FaultyServer bool              `json:"faulty_server,omitempty"` // the server misbehaved in every failing run
 	Example      sim.Result        `json:"example"`                 // the simplest failing run, or ReplayFile's run
-	Commit       string            `json:"commit,omitempty"`        // the commit at which Example ran, if known
 	ReplayFile   string            `json:"replay_file,omitempty"`   // path to the replay file, if any
+	ReplayKnown  spec.Known        `json:"replay_known,omitempty"`  // the known violations that precede its failure
 
-	// Build identifies the failing build if the results span several builds. Otherwise it is 0.
-	Build sim.Hash `json:"build,omitzero"`
-
-	Violations []string `json:"violations,omitempty"` // the IDs of all violations in the runs, sorted
-	Incomplete uint64   `json:"incomplete,omitempty"` // number of runs in which checking was cut short by a limit
-
-	// Replay is the outcome of running ReplayFile on the current build. It is set only if the finding comes from a
+	// Replay is the outcome of running ReplayFile, and Note explains it. They are set only if the finding comes from a
 	// replay file, in which case Runs is 0.
-	//
-	// Note explains the replay outcome (see [Replayed.Why]). If a finding from an earlier build has no replay file,
-	// Note explains why the finding is still reported.
 	Replay ReplayState `json:"replay,omitempty"`
 	Note   string      `json:"note,omitempty"`
+
+	// Commit and Build identify the code on which Example ran. [Findings] sets Commit if it is known, and Build if the
+	// client was swept on several builds.
+	Commit string   `json:"commit,omitempty"`
+	Build  sim.Hash `json:"build,omitzero"`
 
 	// Command is a shell command that reproduces the failure, or empty if there is none. Package report sets it.
 	Command string `json:"command,omitempty"`
 }
 
-// Fails reports whether the failure occurs on the current build.
+// Fails reports whether the failure still occurs.
 func (f *Finding) Fails() bool { return f.Runs > 0 || f.Replay.Fails() }
 
 // findingOf returns a finding consisting of the single run r.
@@ -51,15 +47,7 @@ func findingOf(r *sim.Result) Finding {
 	// purpose to test the checkers, or it can send tampered or unsolicited replies (Byzantine faults).
 	faultyServer := r.Summary.FaultyServer > 0 || r.Summary.Faults[fault.Byzantine.String()] > 0
 
-	f := Finding{
-		Runs:         1,
-		Scenarios:    map[string]uint64{r.Scenario: 1},
-		FaultyServer: faultyServer,
-		Violations:   slices.Sorted(slices.Values(r.Violations)),
-	}
-	if r.Incomplete {
-		f.Incomplete = 1
-	}
+	f := Finding{Runs: 1, Scenarios: map[string]uint64{r.Scenario: 1}, FaultyServer: faultyServer}
 	f.setExample(r)
 	return f
 }
@@ -69,17 +57,13 @@ func (f *Finding) setExample(r *sim.Result) {
 	f.ID = r.ID()
 	f.Example = *r
 	f.Example.Evidence = slices.Clone(r.Evidence) // The runner may reuse the slice.
-	f.Example.Summary = summary.Summary{}         // The summary would only bloat the log.
+	f.Example.Summary = summary.Summary{}         // The summary would only bloat the result file.
 
-	// Clear the fields that are not serialized, so that a sum is unchanged by a round trip through the log.
+	// Clear the fields that are not serialized, so that a sum is unchanged by a round trip through JSON.
 	f.Example.Failure = nil
 	f.Example.FailFast = false
 	f.Example.Injected = fault.Set{}
 	f.Example.Score = invariant.Score{}
-}
-
-func (f *Finding) addViolations(ids []string) {
-	f.Violations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.Violations, ids))))
 }
 
 // betterExample reports whether f's example run is a better illustration of the failure than g's. A run in which the
@@ -108,8 +92,6 @@ func (s *Sum) addFindings(findings ...Finding) {
 			f, *kept = *kept, f
 		}
 		kept.Runs += f.Runs
-		kept.Incomplete += f.Incomplete
-		kept.addViolations(f.Violations)
 		kept.Scenarios = summary.AddCounts(kept.Scenarios, f.Scenarios)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 
-	"ticketing/sim"
 	"ticketing/sim/spec"
 )
 
@@ -40,6 +39,8 @@ func LoadKnown(name string) (spec.Known, error) {
 type Occurrences struct {
 	Runs      uint64 `json:"runs"`
 	FirstSeed uint64 `json:"first_seed"` // the lowest seed
+	// Accepted reports whether the sweep's known list covers the violation at this frequency.
+	Accepted bool `json:"accepted,omitempty"`
 }
 
 func (s *Sum) addViolation(id string, o Occurrences) {
@@ -47,7 +48,9 @@ func (s *Sum) addViolation(id string, o Occurrences) {
 		s.Violations = map[string]Occurrences{}
 	}
 	if old, ok := s.Violations[id]; ok {
-		o = Occurrences{Runs: old.Runs + o.Runs, FirstSeed: min(old.FirstSeed, o.FirstSeed)}
+		o.Runs += old.Runs
+		o.FirstSeed = min(o.FirstSeed, old.FirstSeed)
+		o.Accepted = o.Accepted && old.Accepted // One shard cannot accept a violation for another.
 	}
 	s.Violations[id] = o
 }
@@ -61,79 +64,30 @@ func (s *Sum) Percentage(id string) spec.Percentage {
 	return spec.Percentage((1000*s.Violations[id].Runs + s.Seeds - 1) / s.Seeds)
 }
 
-// TooFrequent reports whether a known violation occurs much more often than expected, which suggests a new bug with the
-// same ID. The violation must occur in at least ten runs, and at more than three times the rate listed in c.Known.
-//
-// If c merges several directories, TooFrequent also checks each one separately, because the average can hide a high
-// rate in one directory. It checks the total across all builds too, since the builds may come from the same source
-// code.
-func (c *Chunk) TooFrequent(id string) bool {
-	known, stated := c.Known.Percentage(id)
-	exceeds := func(s Sum) bool { return s.Violations[id].Runs >= 10 && s.Percentage(id) > 3*known }
-	return stated && (exceeds(c.Sum) || slices.ContainsFunc(c.otherSums, exceeds))
+// applyKnown decides which of t's violations its known list accepts.
+func (t *Total) applyKnown() {
+	for id, o := range t.Violations {
+		expected, stated := t.Known.Percentage(id)
+		tooFrequent := stated && o.Runs >= 10 && t.Percentage(id) > 3*expected
+		o.Accepted = t.Known.Accepts(id) && !tooFrequent
+		t.Violations[id] = o
+	}
 }
 
-// NewViolations returns the sorted IDs of violations that are either missing from c.Known or too frequent.
-func (c *Chunk) NewViolations() []string {
-	accepted := func(id string) bool { return c.Known.Accepts(id) && !c.TooFrequent(id) }
-	return slices.DeleteFunc(c.ViolationIDs(), accepted)
+// TooFrequent reports whether a known violation occurred much more often than expected, which suggests a new bug with
+// the same ID. The violation must occur in at least ten runs, and at more than three times the rate listed in t.Known.
+func (t *Total) TooFrequent(id string) bool {
+	o, occurred := t.Violations[id]
+	return occurred && !o.Accepted && t.Known.Accepts(id)
 }
 
-// UnseenKnown returns the entries in c.Known that matched no violation.
-func (c *Chunk) UnseenKnown() []string {
-	_, unused := c.Known.Split(c.ViolationIDs())
+// NewViolations returns the sorted IDs of violations that are either missing from the known list or too frequent.
+func (s *Sum) NewViolations() []string {
+	return slices.DeleteFunc(s.ViolationIDs(), func(id string) bool { return s.Violations[id].Accepted })
+}
+
+// UnseenKnown returns the entries in t.Known that matched no violation.
+func (t *Total) UnseenKnown() []string {
+	_, unused := t.Known.Split(t.ViolationIDs())
 	return unused.Entries()
-}
-
-// acceptedBy reports whether k accepts every violation in every run of f.
-func (f *Finding) acceptedBy(k spec.Known) bool {
-	// Never accept a failure detected outside the simulation, such as a worker crash or a mismatch between two runs. We
-	// can recognize such a failure because its ID is missing from f.Violations.
-	isNew := func(id string) bool { return !k.Accepts(id) }
-	return slices.Contains(f.Violations, f.Example.ID()) && !slices.ContainsFunc(f.Violations, isNew)
-}
-
-// SetKnown overrides the list of known violations. [Results.Totals] and [Results.Findings] do not treat known
-// violations as failures.
-//
-// By default, each sweep's own list is combined with the latest sweep's list, so new entries apply retroactively. When
-// several directories are merged, an entry applies retroactively only if the latest sweep in every directory lists it.
-func (r *Results) SetKnown(k spec.Known) { r.known = &k }
-
-// accepted returns the effective list of known violations for a sweep that ran with sweepKnown. See [Results.SetKnown]
-// for details.
-func (r *Results) accepted(sweepKnown spec.Known) spec.Known {
-	if r.known != nil {
-		return *r.known
-	}
-	return sweepKnown.Union(r.current.Known)
-}
-
-// commonKnown returns the entries that are in both a and b.
-func commonKnown(a, b spec.Known) spec.Known {
-	notInB := func(entry string) bool { return !slices.Contains(b.Entries(), entry) }
-	return spec.KnownOf(slices.DeleteFunc(a.Entries(), notInB)...)
-}
-
-// withoutAccepted returns a copy of t without the findings that are now listed as known violations. It reclassifies
-// their runs as Pass, or as Unknown if checking was cut short by a limit.
-func (r *Results) withoutAccepted(t Total) *Total {
-	t.Known = r.accepted(t.Known)
-	t.Verdicts = maps.Clone(t.Verdicts)
-	isAccepted := func(f Finding) bool { return f.acceptedBy(t.Known) }
-	for _, f := range t.Findings {
-		if isAccepted(f) {
-			t.moveRuns(sim.Violation, sim.Unknown, f.Incomplete)
-			t.moveRuns(sim.Violation, sim.Pass, f.Runs-f.Incomplete)
-		}
-	}
-	t.Findings = slices.DeleteFunc(slices.Clone(t.Findings), isAccepted)
-	return &t
-}
-
-// ignoreKnown returns s with its list of known violations cleared, for use in comparing Specs. The list does not affect
-// what happens in a run, so Specs that differ only in this list describe the same runs.
-func ignoreKnown(s sim.Spec) sim.Spec {
-	s.Known = ""
-	return s
 }

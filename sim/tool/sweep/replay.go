@@ -10,7 +10,6 @@ import (
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/property"
-	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 )
 
@@ -29,6 +28,9 @@ const (
 	// property. Either the bug is fixed or the runs did not trigger it. [Replayed.Others] lists any unrelated failures
 	// found by fuzzing.
 	NotReproduced ReplayState = "no longer reproduces"
+	// Accepted means that [Session.Known] accepts the recorded failure, whether or not it recurs. If the run fails in
+	// another way, [Replayed.Others] contains it.
+	Accepted ReplayState = "accepted as known"
 	// Unreadable means that the file cannot be loaded, or is for another client.
 	Unreadable ReplayState = "unreadable"
 )
@@ -60,19 +62,6 @@ type Replayed struct {
 
 // Fails reports whether any run of the replay failed.
 func (r *Replayed) Fails() bool { return r.State.Fails() || len(r.Others) > 0 }
-
-// addOthers adds failing runs to r.Others, skipping failure IDs that r already contains.
-func (r *Replayed) addOthers(runs ...Recording) {
-	for _, run := range runs {
-		switch id := run.Result.ID(); {
-		case !r.Fails():
-			r.Recording = run
-		case id == r.Result.ID() || containsID(r.Others, id):
-			continue
-		}
-		r.Others = append(r.Others, run)
-	}
-}
 
 func containsID(runs []Recording, id string) bool {
 	return slices.ContainsFunc(runs, func(run Recording) bool { return run.Result.ID() == id })
@@ -114,6 +103,12 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	case res.Fails() && f.Expects(res):
 		r.State = StillFails
 		return r
+	case s.Known.Accepts(f.ID()):
+		r.State = Accepted
+		if res.Fails() {
+			r.Others = []Recording{r.Recording}
+		}
+		return r
 	case res.Fails():
 		r.State = FailsDifferently
 		return r
@@ -127,7 +122,9 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 		return *failure
 	}
 
-	r.addOthers(search.others...)
+	if r.Others = search.others; len(r.Others) > 0 {
+		r.Recording = r.Others[0]
+	}
 	r.Why = search.note()
 	if f.Fails() {
 		r.State = NotReproduced
@@ -138,30 +135,6 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	if lost := f.LostDraws(recorded); len(lost) > 0 {
 		r.Why += "; the simulator no longer draws " + strings.Join(lost, ", ")
 	}
-	return r
-}
-
-// ReplayAccepting is like [Session.Replay], but uses the given list of known violations instead of f.Known.
-// [Replayed.State] reports whether the recorded failure recurs, even if it is now a known violation.
-func (s *Session) ReplayAccepting(known spec.Known, f *replay.File, repeat bool) Replayed {
-	// A run stops at the first new violation. Combine the caller's list with f.Known so that the run gets as far as the
-	// recorded failure.
-	_, unrelated := known.Split([]string{f.ID()})
-	file := *f
-	file.Known = f.Known.Union(unrelated)
-	r := s.Replay(&file, repeat)
-	if file.Known == known {
-		return r
-	}
-
-	// Replay again with only the caller's list. This finds violations that the file's list suppressed, and violations
-	// that occur after the recorded failure.
-	file.Known = known
-	exact := s.Replay(&file, repeat)
-	if exact.State.Fails() {
-		r.addOthers(exact.Recording)
-	}
-	r.addOthers(exact.Others...)
 	return r
 }
 

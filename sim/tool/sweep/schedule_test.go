@@ -1,45 +1,42 @@
 package sweep
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 )
 
-// chunksOf returns the chunks that a shard would run.
-func chunksOf(seeds Range, shard Shard, batch uint64) (chunks []Range) {
-	s := scheduler{Options: Options{Seeds: seeds, Shard: shard}, batchSeeds: batch, remaining: seeds}
-	for t := s.nextTask(); t != nil; t = s.nextTask() {
-		chunks = append(chunks, t.unassigned)
-		t.unassigned = Range{}
-	}
-	return chunks
-}
+// If one batch is slow, the other workers run only a bounded distance ahead, and the total waits for it.
+func TestWorkersWaitForASlowBatch(t *testing.T) {
+	for _, interrupt := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			all := Range{To: 1000}
+			s := &scheduler{Options: Options{Seeds: all, Workers: 2}, batchSeeds: 1, unassigned: all}
+			s.ahead, s.changed.L = map[uint64]outcome{}, &s.mu
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
 
-func TestEverySweepSpreadsOverAllShards(t *testing.T) {
-	for _, batch := range []uint64{1, 3, batchSeeds} {
-		for _, n := range []uint64{8, 30, 200, 10_000, 300_000} {
-			seeds := Range{From: 77, To: 77 + n}
-			var all Ranges
-			var total uint64
-			for i := range uint64(8) {
-				var own Ranges
-				for _, c := range chunksOf(seeds, Shard{Number: i, Count: 8}, batch) {
-					require.LessOrEqual(t, c.len(), chunkBatches*batch, "a slow client has small checkpoints")
-					own.add(c)
+			var slow Range
+			require.True(t, s.assign(ctx, &slow))
+			go func() {
+				for seeds := (Range{}); s.assign(ctx, &seeds); seeds = (Range{}) {
+					s.record(seeds.From, outcome{sum: Sum{Seeds: seeds.Len()}})
 				}
-				require.InEpsilon(t, n, 8*own.Seeds(), 0.21, "shard %d of %d seeds", i, n)
-				total += own.Seeds()
-				all.add(own...)
-			}
-			require.Equal(t, Ranges{seeds}, all)
-			require.Equal(t, n, total)
-		}
-	}
-}
+			}()
+			synctest.Wait()
+			require.Len(t, s.ahead, 2*batchesAheadMax)
+			require.Zero(t, s.total.Seeds)
 
-func TestShardKeepsItsSeedsWhenSweepIsExtended(t *testing.T) {
-	shard := Shard{Number: 5, Count: 8}
-	short := chunksOf(Range{To: 1024}, shard, batchSeeds)
-	require.Equal(t, short, chunksOf(Range{To: 1 << 20}, shard, batchSeeds)[:len(short)])
+			if interrupt { // The test deadlocks if the other worker keeps waiting.
+				cancel()
+				require.False(t, s.assign(ctx, &slow))
+				return
+			}
+			s.record(slow.From, outcome{sum: Sum{Seeds: slow.Len()}})
+			synctest.Wait()
+			require.Equal(t, all.Len(), s.total.Seeds)
+		})
+	}
 }

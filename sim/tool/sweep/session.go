@@ -14,6 +14,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/property"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/explore"
 	"ticketing/sim/tool/internal/worker"
 	"ticketing/sim/tool/replay"
@@ -76,6 +77,8 @@ func Debuggable(a *adapter.Adapter) *adapter.Adapter {
 // A Session runs, replays and shrinks individual simulations. Unlike a [sim.Runner], it reports a panic or crash as a
 // failing result, so the caller learns which seed caused it. A Session is not safe for concurrent use.
 type Session struct {
+	// Known lists the violations that do not fail the session's runs. It replaces [sim.Config.Known] in every run.
+	Known spec.Known
 	// Progress, if not nil, is called periodically by Shrink with the number of steps used and the step budget.
 	Progress func(done, total uint64)
 	// ShrinkEffort multiplies Shrink's budget; 0 means 1. The budget is measured in steps, so a given effort produces
@@ -88,6 +91,11 @@ type Session struct {
 // NewSession returns a Session that runs clients from adapter a, or this module's client core if a is nil.
 func NewSession(a *adapter.Adapter) *Session {
 	return &Session{runner: worker.NewRunner(cmp.Or(a, core.Default))}
+}
+
+// fresh returns a new session with the same client and known list, which s's earlier runs cannot affect.
+func (s *Session) fresh() *Session {
+	return &Session{Known: s.Known, runner: worker.NewRunner(s.runner.Adapter)}
 }
 
 // Close stops the worker process and releases the clients' resources. A later run recreates them.
@@ -111,7 +119,10 @@ func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.slowdo
 // choice.TakeSnapshot supports. c.Source and the callbacks in c are still called in this process, but the calls lag
 // behind the simulation. If the run crashes or hangs, all calls up to that point are delivered, and
 // [sim.Result.Crashed] reports true.
-func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) { return s.runner.Run(seed, c) }
+func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) {
+	c.Known = s.Known
+	return s.runner.Run(seed, c)
+}
 
 // Showing returns a runner for displaying a run to the user. It behaves like [Session.Run], with two differences:
 //
@@ -121,18 +132,19 @@ func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) { return s.
 //
 // Output from in-process runs is not intercepted.
 func (s *Session) Showing(onPrint func(trace.LogLine)) replay.Runner {
-	return showing{s.runner, onPrint}
+	return showing{s, onPrint}
 }
 
 // showing is the runner that [Session.Showing] returns.
 type showing struct {
-	runner  *worker.Runner
+	session *Session
 	onPrint func(trace.LogLine)
 }
 
 // Run implements [replay.Runner].
 func (s showing) Run(seed uint64, c sim.Config) (sim.Result, error) {
-	return s.runner.Show(seed, c, s.onPrint)
+	c.Known = s.session.Known
+	return s.session.runner.Show(seed, c, s.onPrint)
 }
 
 // HidesRuns reports whether using a worker process may have hidden output or skipped breakpoints. It returns true if

@@ -171,7 +171,7 @@ func buggySimulator() *adapter.Adapter {
 func TestSimulatorPanicIsInternalError(t *testing.T) {
 	o := sweep.Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: sweep.Range{From: 127, To: 128}, Workers: 1}
 	o.Adapter = buggySimulator()
-	total, _ := run(o)
+	total := run(o)
 	require.Len(t, total.Findings, 1)
 	require.Equal(t, "simulator-panic", total.Findings[0].Example.Property)
 	require.Equal(t, sim.InternalError, total.Findings[0].Example.Verdict)

@@ -55,7 +55,7 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		// This is a counterexample from the model checker, which already searched for the shortest one.
 		budget /= 10
 	}
-	err = s.runner.Shrink(f, budget, func(p worker.ShrinkProgress) bool {
+	err = s.runner.Shrink(f, s.Known, budget, func(p worker.ShrinkProgress) bool {
 		if p.Draws != nil { // Draws is nil if the best run has not changed.
 			best.Draws = p.Draws
 		}
@@ -72,7 +72,7 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 	// Confirm on a new runner: a client that keeps state in a package variable may fail only after other runs.
 	candidate := *f
 	candidate.Draws = best.Draws
-	fresh := NewSession(s.runner.Adapter)
+	fresh := s.fresh()
 	defer fresh.Close()
 	short, res, diverged := candidate.Replay(fresh, sim.Config{})
 	if diverged != nil || !f.Expects(res) {

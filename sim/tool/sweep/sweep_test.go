@@ -3,7 +3,6 @@ package sweep_test
 import (
 	"context"
 	"encoding/json"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,14 +18,10 @@ var newBuggyCore = demuxtest.New(demuxtest.BusyForTimedOut)
 
 var buggy = core.New(newBuggyCore)
 
-// run runs a sweep and returns its total and its chunks.
-func run(o sweep.Options) (total *sweep.Chunk, chunks []sweep.Chunk) {
-	o.Chunk = func(c *sweep.Chunk) error {
-		chunks = append(chunks, *c)
-		return nil
-	}
-	total, _ = sweep.Run(context.Background(), o)
-	return total, chunks
+// run runs a sweep and returns its total.
+func run(o sweep.Options) *sweep.Total {
+	total, _ := sweep.Run(context.Background(), o)
+	return total
 }
 
 func TestSumIsIndependentOfOrder(t *testing.T) {
@@ -35,35 +30,49 @@ func TestSumIsIndependentOfOrder(t *testing.T) {
 		Spec: sim.Spec{Scenario: "lease-edge", Ops: long.N(4, 64)}, Seeds: sweep.Range{From: 4000, To: 4000 + seeds},
 		Workers: 1, Adapter: buggy,
 	}
-	one, chunks := run(o)
+	var checkpoint []byte
+	o.Progress = func(total *sweep.Total) (err error) {
+		if total.Seeds < seeds/2 {
+			checkpoint, err = json.Marshal(total.Sum)
+		}
+		return err
+	}
+	one := run(o)
 	require.Equal(t, seeds, one.Seeds)
 	require.Equal(t, map[string]uint64{"lease-edge": seeds}, one.Scenarios)
-	require.Greater(t, len(chunks), 2)
 	require.NotEmpty(t, one.Findings)
 
-	o.Workers = 3
-	many, _ := run(o)
-	require.Equal(t, one, many)
+	o.Workers, o.Progress = 3, nil
+	require.Equal(t, one, run(o))
 
-	var sum sweep.Sum
-	for _, c := range slices.Backward(chunks) {
-		var read sweep.Chunk
-		text, err := json.Marshal(c)
-		require.NoError(t, err)
-		require.NoError(t, json.Unmarshal(text, &read))
-		sum.Add(&read.Sum)
-	}
-	require.Equal(t, one.Sum, sum)
+	continued := o
+	require.NoError(t, json.Unmarshal(checkpoint, &continued.Done))
+	require.Equal(t, one, run(continued))
 
 	o.Seeds = sweep.Range{From: 4001, To: 4001 + seeds}
-	other, _ := run(o)
-	require.NotEqual(t, one.Hash, other.Hash)
+	require.NotEqual(t, one.Hash, run(o).Hash)
+}
+
+func TestLimitStopsAtTheSameSeedWithAnyWorkers(t *testing.T) {
+	o := sweep.Options{
+		Spec: sim.Spec{Scenario: "calm", Ops: 4}, Seeds: sweep.Range{To: 1000}, FindingsMax: 1, Workers: 1,
+		Adapter: buggy,
+	}
+	one, err := sweep.Run(t.Context(), o)
+	require.ErrorIs(t, err, sweep.ErrFindingsMax)
+	o.Workers = 4
+	require.Equal(t, one, run(o))
+
+	o.Done = one.Sum
+	again, err := sweep.Run(t.Context(), o)
+	require.ErrorIs(t, err, sweep.ErrFindingsMax)
+	require.Equal(t, one, again, "a sweep that was killed while shrinking runs no more seeds")
 }
 
 func TestUntilFailureStopsAtTheLowestFailingSeed(t *testing.T) {
 	short := sim.Spec{Scenario: "calm", Ops: 4} // About one seed in ten fails.
 	o := sweep.Options{Spec: short, Seeds: sweep.Range{To: 200}, Workers: 1, Adapter: buggy}
-	all, _ := run(o)
+	all := run(o)
 	require.Greater(t, all.Failed(), uint64(1))
 	lowest := all.Violations[all.Findings[0].ID].FirstSeed
 
@@ -76,7 +85,7 @@ func TestUntilFailureStopsAtTheLowestFailingSeed(t *testing.T) {
 
 func TestNotInjectedNeedsEveryRun(t *testing.T) {
 	ruledOut := sim.Spec{Scenario: "calm", Ops: 4, Faults: "net.crash-loss,nemesis.crash=0,others=0"}
-	total, _ := run(sweep.Options{Spec: ruledOut, Seeds: sweep.Range{To: 2}, Workers: 1})
+	total := run(sweep.Options{Spec: ruledOut, Seeds: sweep.Range{To: 2}, Workers: 1})
 	require.Equal(t, []string{"net.crash-loss"}, total.NotInjected())
 
 	total.Add(&sweep.Sum{Seeds: 1}) // A run that crashed has no summary.

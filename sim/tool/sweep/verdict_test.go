@@ -1,8 +1,8 @@
 package sweep
 
 import (
-	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,6 +11,7 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 )
@@ -36,7 +37,7 @@ func TestSweepWithoutEvidenceIsUnknown(t *testing.T) {
 }
 
 func TestKnownViolationKeepsCoverageProbes(t *testing.T) {
-	c := Chunk{Spec: sim.Spec{Scenario: spec.Mix, Known: "leak"}, Sum: Sum{
+	c := Total{Spec: sim.Spec{Scenario: spec.Mix}, Known: "leak", Sum: Sum{
 		Seeds: 10_000, Verdicts: map[sim.Verdict]uint64{sim.Pass: 10_000},
 		Probes: map[string]uint64{"match/acquire": 0}, Violations: map[string]Occurrences{"leak": {Runs: 1}},
 	}}
@@ -45,12 +46,9 @@ func TestKnownViolationKeepsCoverageProbes(t *testing.T) {
 
 // replayDir returns the failing findings after a sweep of no seeds has replayed the files in dir.
 func replayDir(t *testing.T, dir string, v version, known spec.Known) (failing []Finding) {
-	s, err := OpenStore(dir, v.client, noComment)
-	require.NoError(t, err)
-	defer s.Close()
-	_, err = s.Begin(Plan{Build: sim.Hash(v.source), Spec: sim.Spec{Scenario: "calm", Known: known}}, false)
-	require.NoError(t, err)
-	for _, f := range merged(t, dir).Findings() {
+	r := planned(dir, Range{})
+	r.Known = known
+	for _, f := range v.sweep(t, t.Context(), r) {
 		if f.Fails() {
 			failing = append(failing, f)
 		}
@@ -96,18 +94,17 @@ func panicsAtClose(step demuxtest.Step) *adapter.Adapter {
 	})
 }
 
-func TestSecondaryViolationOutlivesTheFirst(t *testing.T) {
-	_, example := withFinding(t)
-	seed, dir := example.Example.Seed, t.TempDir()
-	first := version{4, panicsAtClose(demuxtest.BusyForTimedOut)}.night(t, t.Context(), dir, Range{seed, seed + 1})
-	require.Len(t, first, 1)
-	require.Equal(t, example.ID, first[0].ID)
-	require.NoError(t, os.Remove(first[0].ReplayFile)) // Its replay would find the panic too.
-
-	second := replayDir(t, dir, version{5, panicsAtClose(demux.Core.Step)}, "")
-	require.Len(t, second, 1)
-	require.Equal(t, "panic", second[0].Example.Property)
-	require.Empty(t, replayDir(t, dir, correct, ""))
+func TestTooFrequentNeedsTenRunsAndThreeTimesTheRate(t *testing.T) {
+	tooFrequent := func(known spec.Known, runs uint64) bool {
+		total := Total{Known: known, Sum: Sum{Seeds: 100}}
+		total.addViolation("match", Occurrences{Runs: runs})
+		total.applyKnown()
+		return total.TooFrequent("match")
+	}
+	require.False(t, tooFrequent("match=10%", 30))
+	require.True(t, tooFrequent("match=10%", 31))
+	require.False(t, tooFrequent("match=1%", 9))
+	require.True(t, tooFrequent("match=1%", 10))
 }
 
 func TestNondeterminismBehindAViolationIsNotAccepted(t *testing.T) {
@@ -121,10 +118,13 @@ func TestNondeterminismBehindAViolationIsNotAccepted(t *testing.T) {
 		}
 		return effects
 	})
-	s := sim.Spec{Scenario: "calm", Ops: 8}
-	total, err := Run(t.Context(), Options{Spec: s, Seeds: Range{To: 3}, Workers: 1, Adapter: randomTokens})
+	o := Options{Spec: sim.Spec{Scenario: "calm", Ops: 8}, Seeds: Range{To: 3}, Workers: 1, Adapter: randomTokens}
+	total, err := Run(t.Context(), o)
 	require.NoError(t, err)
-	require.False(t, total.Findings[0].acceptedBy(spec.KnownOf(total.ViolationIDs()...)))
+	o.Known = spec.KnownOf(slices.DeleteFunc(total.ViolationIDs(), property.NeedsRepeat)...)
+	total, err = Run(t.Context(), o)
+	require.NoError(t, err)
+	require.NotEmpty(t, total.Findings)
 }
 
 func TestAcceptedFileHidesNoLaterFailure(t *testing.T) {
@@ -134,6 +134,8 @@ func TestAcceptedFileHidesNoLaterFailure(t *testing.T) {
 	findings := replayDir(t, dir, version{5, panicsAtClose(demuxtest.BusyForTimedOut)}, spec.Known(found.ID))
 	require.Len(t, findings, 1)
 	require.Equal(t, "panic", findings[0].Example.Property)
+	require.NotEqual(t, found.ReplayFile, findings[0].ReplayFile)
+	require.EqualValues(t, found.ID, findings[0].ReplayKnown, "the new file's run passes through the accepted failure")
 }
 
 func TestFuzzedRunsOutlastALateFailure(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/explore"
 	"ticketing/sim/tool/replay"
 )
@@ -39,6 +40,7 @@ type runJob struct {
 // A shrinkJob holds the arguments to Runner.Shrink.
 type shrinkJob struct {
 	File   *replay.File
+	Known  spec.Known
 	Budget int64
 }
 

@@ -119,7 +119,9 @@ func (r *Runner) runTraced(j runJob, caller *relay) (outcome, error) {
 	if end.crash != nil {
 		step := max(1, caller.current.Step) // Attribute a crash during setup to step 1.
 		spec := scenario.ForSeed(j.Config.Spec, j.Seed)
-		end.Result = sim.Result{Seed: j.Seed, Spec: spec, Step: step, Steps: step, At: caller.current.At}
+		end.Result = sim.Result{
+			Seed: j.Seed, Spec: spec, Known: j.Config.Known, Step: step, Steps: step, At: caller.current.At,
+		}
 		end.crash.setFailure(&end.Result, end.crash.blame(inClient))
 	}
 	return end, err

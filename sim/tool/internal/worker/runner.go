@@ -104,7 +104,7 @@ func (r *Runner) HidesRuns() bool { return r.process != nil && (r.process.hasPri
 // runHere runs a seed in this process, converting simulator panics and adapter errors to results. c.Spec must be
 // canonical; see [Runner.Spec].
 func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result) {
-	unfinished := sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed)}
+	unfinished := sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed), Known: c.Known}
 	var current stepStart
 	defer func() {
 		if v := recover(); v != nil {

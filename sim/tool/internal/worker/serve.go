@@ -168,7 +168,7 @@ func (s sendingSource) Choose(label choice.Label, n int) int {
 func (s *server) shrink(j *shrinkJob) {
 	// Shrink returns an error if the recorded run does not fail. There is no need to forward the error: the parent
 	// always replays the result of shrinking, and will then see for itself that the run passes.
-	_ = s.primary.Shrink(j.File, j.Budget, func(p ShrinkProgress) bool {
+	_ = s.primary.Shrink(j.File, j.Known, j.Budget, func(p ShrinkProgress) bool {
 		s.sendNow(message{Progress: &p})
 		return true
 	})

@@ -4,6 +4,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/property"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/internal/shrink"
 	"ticketing/sim/tool/replay"
 )
@@ -27,27 +28,28 @@ type ShrinkProgress struct {
 // shrinkReports is the number of periodic progress reports sent over a full shrink budget.
 const shrinkReports = 200
 
-// Shrink searches for a shorter run that fails the same way as f. The budget limits the total number of simulation
-// steps.
+// Shrink searches for a shorter run that fails the same way as f, given the known violations. The budget limits the
+// total number of simulation steps.
 //
 // Shrink calls the report function periodically and once at the end, and stops early if the function returns false. The
 // Draws slice in a report is valid until a later report supplies a new one. If a candidate run crashes the worker
 // process, shrinking ends and the caller should use the most recently reported draws.
-func (r *Runner) Shrink(f *replay.File, budget int64, report func(ShrinkProgress) bool) error {
+func (r *Runner) Shrink(f *replay.File, known spec.Known, budget int64, report func(ShrinkProgress) bool) error {
 	if r.process == nil {
-		return r.shrinkHere(f, budget, report)
+		return r.shrinkHere(f, known, budget, report)
 	}
-	_, err := r.process.do(job{Shrink: &shrinkJob{File: f, Budget: budget}}, func(m *message) bool {
+	_, err := r.process.do(job{Shrink: &shrinkJob{File: f, Known: known, Budget: budget}}, func(m *message) bool {
 		return report(*m.Progress)
 	})
 	return err
 }
 
 // shrinkHere does the work of Shrink in this process.
-func (r *Runner) shrinkHere(f *replay.File, budget int64, report func(ShrinkProgress) bool) error {
+func (r *Runner) shrinkHere(f *replay.File, known spec.Known, budget int64, report func(ShrinkProgress) bool) error {
 	run := func(src choice.Source, stepsMax int64) shrink.Outcome {
 		// Allow one extra step, which a run needs to detect that it has finished.
-		res := r.runHere(f.Seed, sim.Config{Spec: f.Spec, Source: src, StepsMax: stepsMax + 1, FailFast: true})
+		c := sim.Config{Spec: f.Spec, Known: known, Source: src, StepsMax: stepsMax + 1, FailFast: true}
+		res := r.runHere(f.Seed, c)
 		late := property.OfHistory(res.Property) // History violations are detected only after the run ends.
 		return shrink.Outcome{Fails: f.Expects(res), Step: res.Step, Steps: res.Steps, Faults: res.Injected, Late: late}
 	}
@@ -57,7 +59,7 @@ func (r *Runner) shrinkHere(f *replay.File, budget int64, report func(ShrinkProg
 	// clients always start from a clean state and need no confirmation.
 	var confirm func(draws []choice.Draw) bool
 	if !r.Adapter.Sandboxed {
-		confirm = func(draws []choice.Draw) bool { return r.failsWithNewClients(f, draws) }
+		confirm = func(draws []choice.Draw) bool { return r.failsWithNewClients(f, known, draws) }
 
 		// The initial replay of f skips confirmation, so discard any clients left over from earlier jobs.
 		if err := r.local.Close(); err != nil {
@@ -85,9 +87,9 @@ func (r *Runner) shrinkHere(f *replay.File, budget int64, report func(ShrinkProg
 }
 
 // failsWithNewClients reports whether draws replay exactly and reproduce f's failure when run with new clients.
-func (r *Runner) failsWithNewClients(f *replay.File, draws []choice.Draw) bool {
+func (r *Runner) failsWithNewClients(f *replay.File, known spec.Known, draws []choice.Draw) bool {
 	var src choice.Replay
 	src.Reset(draws)
-	res := r.runHere(f.Seed, sim.Config{Spec: f.Spec, Source: &src, FailFast: true, NewClients: true})
+	res := r.runHere(f.Seed, sim.Config{Spec: f.Spec, Known: known, Source: &src, FailFast: true, NewClients: true})
 	return f.Expects(res) && src.Divergence() == nil && src.Left() == 0
 }

@@ -31,6 +31,7 @@ func TestNight(t *testing.T) {
 				p.screenshot(name)
 				p.requireReadable()
 				require.NotZero(t, eval[int](p, `document.querySelectorAll('.findings > li').length`))
+				require.Equal(t, 2, eval[int](p, `document.querySelectorAll('.list tbody tr').length`))
 				require.Empty(t, eval[[]string](p, unknownFaults))
 				require.Equal(t, "no longer reproduces",
 					eval[string](p, `document.querySelector('.findings .past em').innerText`))
@@ -51,9 +52,9 @@ const redOrCut = `(() => {
 })()`
 
 func TestGreenNight(t *testing.T) {
-	chunk, err := sweep.Run(t.Context(), sweep.Options{Seeds: sweep.Range{To: 100}, Workers: 1, Adapter: core.Default})
+	total, err := sweep.Run(t.Context(), sweep.Options{Seeds: sweep.Range{To: 100}, Workers: 1, Adapter: core.Default})
 	require.NoError(t, err)
-	r := &report.Report{Totals: []*sweep.Total{{Chunk: *chunk}}}
+	r := &report.Report{Totals: totals(total)}
 	var b bytes.Buffer
 	require.NoError(t, r.WriteHTML(&b))
 	for _, width := range []int64{1440, 390} {
@@ -65,20 +66,26 @@ func TestGreenNight(t *testing.T) {
 
 // night returns the report of a failing sweep, with an earlier finding that no longer reproduces.
 func night(t *testing.T) *report.Report {
-	chunk, err := sweep.Run(context.Background(), sweep.Options{Seeds: sweep.Range{To: 1000},
+	total, err := sweep.Run(context.Background(), sweep.Options{Seeds: sweep.Range{To: 1000},
 		Workers: 1, Adapter: faulty})
 	require.NoError(t, err)
 	s := sweep.NewSession(faulty)
-	for i := range chunk.Findings {
-		f := &chunk.Findings[i]
+	for i := range total.Findings {
+		f := &total.Findings[i]
 		file, _, err := replay.Record(s, f.Example.Seed, sim.Config{Spec: sim.Spec{Scenario: f.Example.Scenario}})
 		require.NoError(t, err)
 		f.ReplayFile = filepath.Join(t.TempDir(), "a.replay")
 		require.NoError(t, file.Save(f.ReplayFile))
 	}
 	earlier := sweep.Finding{ID: "busy", Replay: sweep.NotReproduced, ReplayFile: "a.replay"}
-	earlier.Example = chunk.Findings[0].Example
+	earlier.Example = total.Findings[0].Example
 	return &report.Report{
-		Totals: []*sweep.Total{{Chunk: *chunk}}, Findings: sweep.Ranked(append(chunk.Findings, earlier)), Session: s,
+		Totals: totals(total), Findings: sweep.Ranked(append(total.Findings, earlier)), Session: s,
+		History: []report.Night{{Commits: []string{"0123456789"}, Seeds: 1000, Findings: []string{total.Findings[0].ID}}},
 	}
+}
+
+func totals(total *sweep.Total) []*report.Total {
+	shards := []*sweep.Result{{Dir: "findings/shard-0", Total: *total}}
+	return []*report.Total{{Total: *total, Name: total.Label(), Shards: shards}}
 }

@@ -14,32 +14,29 @@ import (
 	"ticketing/sim/summary"
 )
 
-// A Chunk holds the results for a range of consecutive seeds, all run with the same Spec on the same build. [Run] and
-// [Total] also use a Chunk to hold the sum of several chunks. In that case, the seeds need not be consecutive.
-type Chunk struct {
-	Build sim.Hash `json:"build"` // see [Session.Build]
+// A Total holds the results of consecutive seeds, all run with the same Spec, code and list of known violations.
+type Total struct {
+	Code
 	sim.Spec
-	First uint64 `json:"first"` // lowest seed
+	Known spec.Known `json:"known,omitempty"`
+	First uint64     `json:"first"` // the starting seed
 	Sum
-
-	// Repeats is the number of duplicate runs in Sum: the number of runs minus the number of distinct seeds. Duplicates
-	// occur only in a [Total], when the merged sweeps partially overlap or have different results for the same seed.
-	Repeats uint64 `json:"repeats,omitempty"`
-
-	// OneOfBuilds is set in a [Total] if the merged directories contain results from more than one build of the client.
-	OneOfBuilds bool `json:"-"`
-
-	// otherSums holds one sum per directory and one sum across all builds. [ReadResults] sets it so that
-	// [Chunk.TooFrequent] can check the violation rates in each sum.
-	otherSums []Sum
 }
 
-// Label returns the Spec's label, followed by the build if the results span several builds.
-func (c *Chunk) Label() string {
-	if c.OneOfBuilds {
-		return fmt.Sprintf("%s on build %v", c.Spec.Label(), c.Build)
+// Code identifies the code under test. A seed gives the same run only with the same code.
+type Code struct {
+	Build     sim.Hash `json:"build"`            // see [Session.Build]
+	Commit    string   `json:"commit,omitempty"` // the commit that the code was built from, if known
+	GoVersion string   `json:"go,omitempty"`     // the Go release that compiled a guest
+}
+
+// Version returns a phrase such as "build 0123456789abcdef, commit 0123456789, go1.26.1", omitting unknown facts.
+func (c Code) Version() string {
+	text := fmt.Sprint("build ", c.Build)
+	if c.Commit != "" {
+		text += ", commit " + c.Commit
 	}
-	return c.Spec.Label()
+	return strings.TrimSuffix(text+", "+c.GoVersion, ", ")
 }
 
 // A Sum aggregates the results of runs. The zero value is the empty sum.
@@ -58,7 +55,7 @@ type Sum struct {
 	Violations map[string]Occurrences `json:"violations,omitempty"`
 }
 
-// Add adds other to s. Addition is commutative and associative, so chunks can be merged in any order.
+// Add adds other to s. Addition is commutative and associative, so shards can be merged in any order.
 func (s *Sum) Add(other *Sum) {
 	s.Seeds += other.Seeds
 	s.Steps += other.Steps
@@ -97,22 +94,6 @@ func (s *Sum) addResult(r *sim.Result) {
 	s.Verdicts = summary.AddCounts(s.Verdicts, map[sim.Verdict]uint64{verdict: 1})
 }
 
-// hasFailuresOf reports whether s already contains every finding and violation in the other sum. It compares only IDs,
-// not run counts. Total.merge uses it to skip sums that add nothing new.
-func (s *Sum) hasFailuresOf(other *Sum) bool {
-	for _, f := range other.Findings {
-		if !slices.ContainsFunc(s.Findings, func(g Finding) bool { return g.ID == f.ID }) {
-			return false
-		}
-	}
-	for id := range other.Violations {
-		if _, ok := s.Violations[id]; !ok {
-			return false
-		}
-	}
-	return true
-}
-
 // moveRuns reclassifies the given number of runs from one verdict to another. It deletes zero counts, so the result is
 // the same as if the runs had been added with the new verdict.
 func (s *Sum) moveRuns(from, to sim.Verdict, runs uint64) {
@@ -131,28 +112,28 @@ type Shortfall struct {
 }
 
 // Shortfalls reports what the sweep should have tested but did not, such as a check that was never exercised although
-// c.Checks or an argument selects it. A sweep passes only if it has no shortfalls, no failed runs and no
-// [Chunk.NewViolations].
+// t.Checks or an argument selects it. A sweep passes only if it has no shortfalls, no failed runs and no
+// [Sum.NewViolations].
 //
 // Shortfalls returns nil if any run failed, because the failure may explain the missing coverage. Known violations do
 // not count as failures for this purpose.
-func (c *Chunk) Shortfalls(named ...spec.Checks) (all []Shortfall) {
+func (t *Total) Shortfalls(named ...spec.Checks) (all []Shortfall) {
 	switch {
-	case c.Seeds == 0:
+	case t.Seeds == 0:
 		return []Shortfall{{sim.Unknown, "nothing ran"}}
-	case c.Failed() > 0:
+	case t.Failed() > 0:
 		return nil
 	}
 
-	for _, name := range c.NotCovered() {
-		reason := fmt.Sprintf("probe %s was never hit in the sweep of %s", name, c.Label())
+	for _, name := range t.NotCovered() {
+		reason := fmt.Sprintf("probe %s was never hit in the sweep of %s", name, t.Label())
 		all = append(all, Shortfall{sim.InternalError, reason})
 	}
-	if err := c.checkRejections(); err != nil {
+	if err := t.checkRejections(); err != nil {
 		all = append(all, Shortfall{sim.InternalError, err.Error()})
 	}
-	if names := c.unevaluated(named); names != nil {
-		reason := fmt.Sprintf("%s: no seed exercised the checks for %s", c.Label(), strings.Join(names, ", "))
+	if names := t.unevaluated(named); names != nil {
+		reason := fmt.Sprintf("%s: no seed exercised the checks for %s", t.Label(), strings.Join(names, ", "))
 		all = append(all, Shortfall{sim.Unknown, reason})
 	}
 	return all
@@ -162,11 +143,11 @@ func (c *Chunk) Shortfalls(named ...spec.Checks) (all []Shortfall) {
 // shorter sweep can miss some of them by chance.
 const shortSweepSeeds = 100
 
-// unevaluated returns the names of required checks that no run in c exercised.
-func (c *Chunk) unevaluated(named []spec.Checks) (names []string) {
-	evaluated := c.Summary.Evaluated()
-	if c.Checks != 0 || c.Seeds-c.Repeats >= shortSweepSeeds {
-		names = c.Checks.Outside(evaluated)
+// unevaluated returns the names of required checks that no run in t exercised.
+func (t *Total) unevaluated(named []spec.Checks) (names []string) {
+	evaluated := t.Summary.Evaluated()
+	if t.Checks != 0 || t.Seeds >= shortSweepSeeds {
+		names = t.Checks.Outside(evaluated)
 	}
 	for _, checks := range named {
 		names = append(names, checks.Outside(evaluated)...)
@@ -175,17 +156,17 @@ func (c *Chunk) unevaluated(named []spec.Checks) (names []string) {
 	return slices.Compact(names)
 }
 
-// NotInjected returns the faults and fault groups that are enabled in c.Faults but were never injected. This can happen
+// NotInjected returns the faults and fault groups that are enabled in t.Faults but were never injected. This can happen
 // if other settings rule them out or the sweep is too short. NotInjected returns nil if any run crashed or hung,
 // because there is no record of which faults that run injected.
-func (c *Chunk) NotInjected() (names []string) {
-	if c.Summary.Runs() < c.Seeds {
+func (t *Total) NotInjected() (names []string) {
+	if t.Summary.Runs() < t.Seeds {
 		return nil
 	}
-	given, _ := spec.ParseRates(c.Faults) // The Spec is valid.
-	injected := func(f fault.Fault) bool { return c.Probes[f.String()] > 0 }
+	given, _ := spec.ParseRates(t.Faults) // The Spec is valid.
+	injected := func(f fault.Fault) bool { return t.Probes[f.String()] > 0 }
 	for g := range fault.Groups {
-		if given.ByGroup[g] != 0 && c.Summary.Faults[g.String()] == 0 {
+		if given.ByGroup[g] != 0 && t.Summary.Faults[g.String()] == 0 {
 			names = append(names, g.String())
 		}
 	}
@@ -201,14 +182,13 @@ func (c *Chunk) NotInjected() (names []string) {
 // sweep of this length should hit. A missed probe means that the scenario no longer tests what it was designed to test.
 //
 // NotCovered returns nil if any run failed, because the failure may explain the missed probes.
-func (c *Chunk) NotCovered() (names []string) {
-	if c.Failed() > 0 {
+func (t *Total) NotCovered() (names []string) {
+	if t.Failed() > 0 {
 		return nil
 	}
-	distinctSeeds := c.Seeds - c.Repeats
-	for name, hits := range c.Probes {
-		seedsNeeded := coverage.Floor(c.Spec, name) // 0 if the scenario need not reach the probe
-		expected := seedsNeeded > 0 && distinctSeeds >= seedsNeeded
+	for name, hits := range t.Probes {
+		seedsNeeded := coverage.Floor(t.Spec, name) // 0 if the scenario need not reach the probe
+		expected := seedsNeeded > 0 && t.Seeds >= seedsNeeded
 		if expected && hits == 0 {
 			names = append(names, name)
 		}
@@ -222,13 +202,13 @@ func (c *Chunk) NotCovered() (names []string) {
 // In some runs, the simulated server deliberately breaks the protocol, for example by losing a committed grant.
 // checkRejections returns an error if the checker rejected too few of the histories from those runs. Not every such
 // history is rejected, because some server faults are never visible to callers.
-func (c *Chunk) checkRejections() error {
-	s := &c.Summary
-	floor := coverage.RejectionsFloor(c.Spec, s.FaultyServer)
+func (t *Total) checkRejections() error {
+	s := &t.Summary
+	floor := coverage.RejectionsFloor(t.Spec, s.FaultyServer)
 	if s.Rejected >= floor {
 		return nil
 	}
 	return fmt.Errorf("self-test: Porcupine rejected %d of the %d histories of %s with a faulty server, "+
 		"but should reject at least %d; the lock model or package checker may be too permissive",
-		s.Rejected, s.FaultyServer, c.Label(), floor)
+		s.Rejected, s.FaultyServer, t.Label(), floor)
 }

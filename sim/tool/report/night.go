@@ -1,0 +1,295 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"ticketing/sim/tool/sweep"
+)
+
+// An origin tells where and when a sweep or step ran.
+type origin struct {
+	dir, night string
+	began      time.Time
+}
+
+// Read builds a report from the latest result file in each of the given sweep directories, and from the given steps.
+// The caller sets Failed and Session. Read returns an error if a latest result file is unreadable.
+//
+// If night is not empty, only the sweeps and steps of that nightly run count. Otherwise all of them do.
+func Read(dirs []string, steps []Step, night string) (*Report, error) {
+	r := &Report{Night: night}
+	isOtherNight := func(id string) bool { return night != "" && id != night }
+
+	var counted []*sweep.Result
+	var origins []origin
+	for _, dir := range dirs {
+		numbers, err := sweep.ResultNumbers(dir)
+		if err != nil {
+			return nil, err
+		}
+		for i, n := range numbers {
+			result, err := sweep.ReadResult(dir, n)
+			isLatest := i == len(numbers)-1
+			switch {
+			case err != nil && isLatest:
+				return nil, err
+			case err != nil: // History must not affect the verdict.
+				continue
+			case isLatest && !isOtherNight(result.Night):
+				counted = append(counted, result)
+			default:
+				r.addHistory(result)
+			}
+			if isLatest {
+				origins = append(origins, origin{dir, result.Night, result.Began})
+			}
+		}
+	}
+	for _, s := range steps {
+		origins = append(origins, s.origin)
+		if !isOtherNight(s.night) {
+			r.Steps = append(r.Steps, s)
+		}
+	}
+
+	r.setNight(origins)
+	r.addTotals(counted)
+	r.Findings = sweep.Findings(counted...)
+	for i := range r.Findings {
+		r.Findings[i].Command = findingCommand(&r.Findings[i], false)
+	}
+	slices.SortStableFunc(r.History, func(a, b Night) int { return b.Began.Compare(a.Began) })
+	return r, nil
+}
+
+// setNight fills in the fields that describe the report's nightly run, given the origins of all sweeps and steps.
+func (r *Report) setNight(origins []origin) {
+	requested := r.Night != ""
+	byTime := slices.SortedStableFunc(slices.Values(origins), func(a, b origin) int { return a.began.Compare(b.began) })
+	if !requested && len(origins) > 0 {
+		// If the IDs differ, the report is incomplete whichever we pick. The choice only words the error.
+		r.Night = byTime[len(byTime)-1].night
+	}
+	for _, o := range byTime {
+		if o.night != r.Night {
+			r.OtherNights = append(r.OtherNights, o.dir)
+		} else if r.Began.IsZero() {
+			r.Began = o.began.UTC()
+		}
+	}
+	slices.Sort(r.OtherNights)
+	r.Mixed = !requested && r.OtherNights != nil
+}
+
+// A Total adds up the shards of a sweep. Shards with different code or known lists get separate Totals, and so does a
+// shard that ran twice.
+type Total struct {
+	sweep.Total
+	Name    string          `json:"-"`                        // the Spec's label, made unique within the report
+	Shards  []*sweep.Result `json:"-"`                        // just one if the sweep was not sharded
+	Missing []sweep.Shard   `json:"missing_shards,omitempty"` // the shards that no directory of the night holds
+}
+
+// areShards reports whether a and b are shards that belong together.
+func areShards(a, b *sweep.Result) bool {
+	flags := a.Flags
+	flags.Shard.Number = b.Flags.Shard.Number
+	return flags.Shard.Count > 0 && flags == b.Flags && a.Spec == b.Spec && a.Night == b.Night
+}
+
+// takes reports whether s is one of the shards that t adds up, and not yet among them.
+func (t *Total) takes(s *sweep.Result) bool {
+	isSameShard := func(other *sweep.Result) bool { return other.Flags.Shard == s.Flags.Shard }
+	return areShards(t.Shards[0], s) && t.Code == s.Code && t.Known == s.Known &&
+		!slices.ContainsFunc(t.Shards, isSameShard)
+}
+
+// addTotals adds up the results that count.
+func (r *Report) addTotals(results []*sweep.Result) {
+	for _, s := range results {
+		i := slices.IndexFunc(r.Totals, func(t *Total) bool { return t.takes(s) })
+		if i < 0 {
+			i = len(r.Totals)
+			r.Totals = append(r.Totals, &Total{Total: s.Total})
+			r.Totals[i].Sum = sweep.Sum{}
+		}
+		t := r.Totals[i]
+		t.Shards = append(t.Shards, s)
+		t.First = min(t.First, s.First)
+		t.Add(&s.Sum)
+	}
+
+	for _, t := range r.Totals {
+		t.Name = t.Label()
+		if slices.ContainsFunc(r.Totals, func(other *Total) bool { return other != t && other.Spec == t.Spec }) {
+			t.Name += " in " + t.Shards[0].Dir
+		}
+		if t.Shards[0].Night == r.Night {
+			t.Missing = missingShards(t.Shards[0], results)
+		}
+	}
+	slices.SortStableFunc(r.Totals, func(a, b *Total) int {
+		return cmp.Or(cmp.Compare(b.Failed(), a.Failed()), cmp.Compare(a.Name, b.Name))
+	})
+}
+
+// missingShards returns the shards that belong with s but are not among the results.
+func missingShards(s *sweep.Result, results []*sweep.Result) (missing []sweep.Shard) {
+	present := map[uint64]bool{}
+	for _, other := range results {
+		if areShards(s, other) {
+			present[other.Flags.Shard.Number] = true
+		}
+	}
+	for number := range s.Flags.Shard.Count {
+		if !present[number] {
+			missing = append(missing, sweep.Shard{Number: number, Count: s.Flags.Shard.Count})
+		}
+	}
+	return missing
+}
+
+// A Night summarizes the sweeps of an earlier nightly run. A sweep without a nightly run ID is a Night of its own.
+type Night struct {
+	ID       string    `json:"night,omitempty"`
+	Began    time.Time `json:"began"`
+	Commits  []string  `json:"commits,omitempty"`
+	Seeds    uint64    `json:"seeds"`
+	Findings []string  `json:"findings,omitempty"` // IDs of the failures and of the violations that were not accepted
+	Passed   bool      `json:"passed"`             // all of these sweeps passed
+}
+
+// addHistory adds a sweep that does not count to r.History.
+func (r *Report) addHistory(s *sweep.Result) {
+	i := slices.IndexFunc(r.History, func(n Night) bool { return n.ID != "" && n.ID == s.Night })
+	if i < 0 {
+		i = len(r.History)
+		r.History = append(r.History, Night{ID: s.Night, Began: s.Began, Passed: true})
+	}
+	n := &r.History[i]
+	if s.Began.Before(n.Began) {
+		n.Began = s.Began
+	}
+	n.Seeds += s.Seeds
+	n.Passed = n.Passed && s.Verdict != nil && s.Verdict.Status == 0
+
+	n.Commits = addOnce(n.Commits, s.Commit)
+	for _, f := range sweep.Findings(s) {
+		if f.Fails() {
+			n.Findings = addOnce(n.Findings, f.ID)
+		}
+	}
+	for _, id := range s.ViolationIDs() {
+		if s.TooFrequent(id) {
+			n.Findings = addOnce(n.Findings, id)
+		}
+	}
+}
+
+// addOnce appends item to list, unless it is empty or already there.
+func addOnce(list []string, item string) []string {
+	if item == "" || slices.Contains(list, item) {
+		return list
+	}
+	return append(list, item)
+}
+
+const dateLayout = "2006-01-02 15:04"
+
+// NightText returns a note that gives the date of the report's nightly run, so that readers can recognize a stale
+// report. It also names the directories that do not count.
+func (r *Report) NightText() (text string) {
+	switch {
+	case r.Began.IsZero():
+	case r.Night == "":
+		text = fmt.Sprintf("This report covers the results since %s UTC.", r.Began.Format(dateLayout))
+	default:
+		text = fmt.Sprintf("This report covers nightly run %s, which began on %s UTC.", r.Night, r.Began.Format(dateLayout))
+	}
+	if r.OtherNights != nil && !r.Mixed {
+		text += " Not counted, because they belong to other nights: " + strings.Join(r.OtherNights, ", ") + "."
+	}
+	return strings.TrimSpace(text)
+}
+
+// A table is a list of rows, of which the first holds the headings. It is nil if there is nothing to show.
+type table [][]string
+
+// directoryTable lists the starting seed and the code of every sweep that counts.
+func (r *Report) directoryTable() table {
+	if len(r.Totals) == 0 {
+		return nil
+	}
+	rows := table{{"directory", "sweep", "first seed", "seeds", "failed", "code"}}
+	for _, t := range r.Totals {
+		for _, s := range t.Shards {
+			rows = append(rows, []string{
+				s.Dir, s.Name(), fmt.Sprint(s.First), FormatNumber(s.Seeds), FormatNumber(s.Failed()), s.Version(),
+			})
+		}
+	}
+	return rows
+}
+
+// Limits that keep the table of earlier nights short.
+const (
+	historyRowsMax     = 14
+	historyFindingsMax = 2
+)
+
+// historyTable lists the most recent entries of r.History.
+func (r *Report) historyTable() table {
+	if len(r.History) == 0 {
+		return nil
+	}
+	rows := table{{"date (UTC)", "commit", "seeds", "findings"}}
+	for _, n := range r.History[:min(len(r.History), historyRowsMax)] {
+		findings := List(n.Findings, historyFindingsMax)
+		if findings == "" && !n.Passed {
+			findings = "none, but did not pass"
+		}
+		rows = append(rows, []string{
+			n.Began.Format(dateLayout), cmp.Or(strings.Join(n.Commits, ", "), "unknown"),
+			FormatNumber(n.Seeds), cmp.Or(findings, "none"),
+		})
+	}
+	return rows
+}
+
+// TablesText returns the report's directories and its earlier nights as aligned columns.
+func (r *Report) TablesText() string {
+	text := r.directoryTable().text()
+	if history := r.historyTable(); history != nil {
+		text += "Earlier nights:\n" + history.text()
+	}
+	return text
+}
+
+func (t table) text() string {
+	var b strings.Builder
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	for _, row := range t {
+		fmt.Fprintln(w, "  "+strings.Join(row, "\t"))
+	}
+	w.Flush() // Writing to a strings.Builder cannot fail.
+	return b.String()
+}
+
+func (t table) markdown() string {
+	var b strings.Builder
+	for i, row := range t {
+		for _, cell := range row {
+			fmt.Fprintf(&b, "| %s ", escapeMarkdown(cell))
+		}
+		b.WriteString("|\n")
+		if i == 0 {
+			b.WriteString(strings.Repeat("|---", len(row)) + "|\n")
+		}
+	}
+	return b.String()
+}

@@ -1,0 +1,174 @@
+package sweep
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ticketing/sim"
+	"ticketing/sim/spec"
+)
+
+// resultsDir is the subdirectory that holds a sweep directory's result files.
+const resultsDir = "sweeps"
+
+// A Result is the state of one sweep, and the content of its result file.
+type Result struct {
+	Dir   string    `json:"-"`               // the sweep's directory; empty if it has none
+	Night string    `json:"night,omitempty"` // ID of the nightly run that the sweep belongs to, if any
+	Flags Flags     `json:"flags"`
+	Began time.Time `json:"began"`
+
+	Verdict *Verdict      `json:"verdict,omitempty"` // nil if the sweep is unfinished
+	Elapsed time.Duration `json:"elapsed_ns"`        // time spent running seeds
+
+	// Total covers the seeds that have finished, and Replayed holds the outcomes of the directory's replay files. In
+	// both, the names of replay files are relative to Dir.
+	Total
+	Replayed []Finding `json:"replayed,omitempty"`
+}
+
+// Flags select a sweep's seeds and limits. Two Results can continue or complement each other only if they have the same
+// Flags and Spec.
+type Flags struct {
+	Seeds       Range         `json:"seeds,omitzero"`   // the range of all shards together
+	Random      bool          `json:"random,omitempty"` // ignore Seeds and start at a random seed
+	For         time.Duration `json:"for_ns,omitempty"` // time limit; 0 means none
+	Shard       Shard         `json:"shard,omitzero"`
+	FindingsMax int           `json:"max_findings"` // see [Options]
+}
+
+// A Verdict is the conclusion of a finished sweep.
+type Verdict struct {
+	Status int    `json:"status"`           // the exit status of ticketsim; 0 means that the sweep passed
+	Reason string `json:"reason,omitempty"` // why it did not pass
+}
+
+// randomSeedsEnd bounds the seeds of a sweep with a random start, because JSON tools round larger numbers.
+const randomSeedsEnd = 1 << 53
+
+// NewResult returns the Result of a sweep that is about to begin. The caller sets its Code.
+func NewResult(s sim.Spec, known spec.Known, flags Flags, night string) *Result {
+	r := &Result{Night: night, Flags: flags, Began: time.Now().UTC()}
+	r.Total = Total{Spec: s, Known: known, First: flags.Shard.Of(flags.Seeds).From}
+	if flags.Random {
+		r.First = rand.Uint64N(randomSeedsEnd / 2)
+	}
+	return r
+}
+
+// Name returns the Spec's label, followed by the shard if there is one.
+func (r *Result) Name() string {
+	if r.Flags.Shard.Count == 0 {
+		return r.Label()
+	}
+	return fmt.Sprintf("%s, shard %v", r.Label(), r.Flags.Shard)
+}
+
+// Range returns the seeds that the sweep runs unless it reaches a limit.
+func (r *Result) Range() Range {
+	if r.Flags.Random {
+		return Range{From: r.First, To: randomSeedsEnd}
+	}
+	return r.Flags.Shard.Of(r.Flags.Seeds)
+}
+
+var resultName = regexp.MustCompile(`^[1-9]\d{0,8}\.json$`)
+
+// IsResultFile reports whether path has the form DIR/sweeps/N.json.
+func IsResultFile(path string) bool {
+	return resultName.MatchString(filepath.Base(path)) && filepath.Base(filepath.Dir(path)) == resultsDir
+}
+
+// ResultNumbers returns the numbers of dir's result files in ascending order. The last is the latest sweep.
+func ResultNumbers(dir string) (numbers []int, err error) {
+	entries, err := os.ReadDir(filepath.Join(dir, resultsDir))
+	for _, e := range entries {
+		if resultName.MatchString(e.Name()) {
+			n, _ := strconv.Atoi(strings.TrimSuffix(e.Name(), ".json"))
+			numbers = append(numbers, n)
+		}
+	}
+	slices.Sort(numbers)
+	return numbers, err
+}
+
+func resultPath(dir string, number int) string {
+	return filepath.Join(dir, resultsDir, fmt.Sprint(number, ".json"))
+}
+
+// ReadResult reads one of dir's result files. The directory need not be locked. Errors include the file name.
+func ReadResult(dir string, number int) (*Result, error) {
+	name := resultPath(dir, number)
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	r := &Result{Dir: dir}
+	if err = json.Unmarshal(text, r); err == nil && r.Began.IsZero() {
+		err = errors.New("no start time")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s is damaged (%w); sweep into %s again", name, err, dir)
+	}
+	return r, nil
+}
+
+// Findings returns the findings and replay outcomes of the given sweeps in [Ranked] order, with one entry for each ID
+// and build. The paths of replay files include the sweep's directory.
+func Findings(results ...*Result) (findings []Finding) {
+	seeded := map[sim.Hash]*Sum{}
+	var replayed []Finding
+	for _, r := range results {
+		seeded[r.Build] = cmp.Or(seeded[r.Build], &Sum{})
+		for _, f := range r.Total.Findings {
+			seeded[r.Build].addFindings(r.locate(f))
+		}
+		for _, f := range r.Replayed {
+			replayed = append(replayed, r.locate(f))
+		}
+	}
+	for _, build := range slices.Sorted(maps.Keys(seeded)) {
+		findings = append(findings, seeded[build].Findings...)
+	}
+
+	for _, f := range Ranked(replayed) { // If several files have the same ID, list only the worst outcome.
+		if !slices.ContainsFunc(findings, func(g Finding) bool { return g.ID == f.ID && g.Build == f.Build }) {
+			findings = append(findings, f)
+		}
+	}
+	for i, f := range findings {
+		isOtherBuild := func(r *Result) bool { return r.OnlyClient() == f.Example.OnlyClient() && r.Build != f.Build }
+		if !slices.ContainsFunc(results, isOtherBuild) {
+			findings[i].Build = 0
+		}
+	}
+	return Ranked(findings)
+}
+
+// locate returns f with its code and the path of its replay file filled in.
+func (r *Result) locate(f Finding) Finding {
+	f.Commit, f.Build = r.Commit, r.Build
+	if f.ReplayFile != "" {
+		f.ReplayFile = filepath.Join(r.Dir, f.ReplayFile)
+	}
+	if f.Runs > 0 && !exists(f.ReplayFile) { // The seed still reproduces the failure.
+		f.ReplayFile = ""
+	}
+	return f
+}
+
+func exists(name string) bool {
+	_, err := os.Stat(name)
+	return err == nil
+}
