@@ -1,30 +1,21 @@
-# Runs the steps of .ci/nightly or .ci/selftest, which source this file and then call main.
+# Runs the steps of .ci/nightly or .ci/selftest, which source this file, set $out and then call main.
 #
 # Each step is a function named step_NAME. The first command that fails determines the step's status. The status and
-# output are saved in OUT/steps/NAME. A step can save other files there by writing them to $keep.
+# output are saved in $out/steps/NAME. A step can save other files there by writing them to $keep.
 #
-# The report covers the steps of the current run, and every sweep whose --out directory is under OUT. A step that did
-# not pass in an earlier run stays in the report until it is rerun.
+# Steps and sweeps carry the ID of their run: NIGHT, or else the start time. The report counts only those with its ID,
+# so nothing has to be cleaned up between runs. If it is the only step and NIGHT is unset, it covers all of $out.
 #
 # If the "report" step runs, its status is the script's exit status. Otherwise the script exits with the status of the
 # first failing step. A signal stops the current step, but the results so far are kept.
 set -uo pipefail
 root=$(dirname "$0")/..
+night=${NIGHT:-$(date -u +%Y-%m-%dT%H:%M:%SZ)}
+shard=${JOB_COMPLETION_INDEX:+-$JOB_COMPLETION_INDEX} # a suffix for the files of a sharded run
+ticketsim=''    # where to keep the executable; by default, it is temporary
+report_flags=() # extra flags for the report
+refusal=''      # describes a bad setting; main prints it and exits, but only after marking the steps
 export GOFLAGS="${GOFLAGS:-} -buildvcs=false"
-
-# refuse prints a setup error and tells main to exit with status 2. Use it instead of exit: main must first mark the
-# steps as unfinished, or a later report could pick up stale results and pass.
-refused=''
-refuse() {
-  echo "$0: $*" >&2
-  refused=1
-}
-
-work=$(mktemp -d) || refuse "cannot create a temporary directory"
-trap 'rm -rf "$work"' EXIT
-PATH=${work:+$work:}$PATH
-ticketsim=$work/ticketsim
-report_flags=()
 
 # fail sets the current step's status, unless the step has already failed.
 fail() { status=${status:-$1}; }
@@ -50,9 +41,6 @@ needs() {
   return 1
 }
 
-# directory prints where the outcome of a step is saved.
-directory() { echo "$out/steps/$1${JOB_COMPLETION_INDEX:+-$JOB_COMPLETION_INDEX}"; }
-
 # save copies its input to its output and to a file. It ignores signals, so that a stopped step can still print.
 save() {
   trap '' HUP INT TERM PIPE
@@ -61,62 +49,64 @@ save() {
 
 # record runs a step and saves its outcome in the format of report.Step.
 record() {
-  local keep began=$SECONDS PATH=$PATH
-  keep=$(directory "$1")
+  local keep=$out/steps/$1$shard began=$SECONDS PATH=$PATH
   "step_$1" > >(save "$keep/stdout") 2> >(save "$keep/stderr" >&2) || fail 2
   [ -z "$stopped" ] || fail 143
-  if [ ! -f "$keep/exit-status" ]; then # Fail, or the report could pass based on partial results.
-    mkdir -p "$keep"
-    echo "$0: $keep was removed during the run" | tee -a "$keep/stderr" >&2
-    fail 2
+  if [ ! -f "$keep/night" ]; then # Mark the step again, or a later report could pass on partial results.
+    echo "$0: $keep was removed during the run" >&2
+    mark "$1"
+    exit 2
   fi
-  echo "${status:-0}" >"$keep/exit-status"
+  echo "${status:-0}" >"$keep/exit-status" || exit 2
   echo "-- $1: status ${status:-0}, $((SECONDS - began)) s" >&2
 }
 
+# Fails unless every word in JOBS is "success". A workflow sets JOBS to the results of its earlier jobs, because a job
+# that failed may have uploaded nothing.
+step_jobs() { echo "the jobs ended with: ${JOBS:-}" && [[ ${JOBS:-} =~ ^(success ?)+$ ]] || fail 3; }
+
 step_report() { run "$ticketsim" report "$out" ${report_flags[@]+"${report_flags[@]}"}; }
 
-# retire_report removes the previous report from $out, so that a run that dies early does not leave a stale report
-# behind. The arguments are the steps about to run. Call it before any command that might fail.
-retire_report() {
-  local file
-  # An existing report means that the previous run finished. Delete that run's passing results, unless we are only
-  # regenerating the report.
-  if [ -e "$out/findings.json" ] && [ "$*" != report ]; then
-    for file in "$out"/steps/*/exit-status; do
-      ! grep -qsx 0 "$file" || rm -rf "${file%/*}"
-    done
-  fi
-  rm -f "$out"/{summary.md,junit.xml,report.html,findings.json} || refuse "cannot remove the previous report"
+# mark removes the previous report and marks the given steps as unfinished. From then on, this run cannot pass unless
+# they all do, even if it is killed or the build fails.
+mark() {
+  local step dir
+  rm -f "$out"/{summary.md,junit.xml,report.html,findings.json} || return
+  for step; do
+    [ "$step" != report ] && declare -F "step_$step" >/dev/null || continue
+    dir=$out/steps/$step$shard
+    mkdir -p "$dir" && : >"$dir/exit-status" && echo "$night" >"$dir/night" || return
+    find "$dir/" -mindepth 1 ! -name exit-status ! -name night -delete || return
+  done
+}
+
+# compile builds $ticketsim. Its flags give every machine the same executable, so that the report can add up shards.
+compile() {
+  local build=(env CGO_ENABLED=0 go build -C "$root" -trimpath -o "$work/ticketsim")
+  # Try to embed VCS information so that findings include the commit. Skip this if there is no .git directory, because
+  # Go would use an enclosing repository instead. If git fails, for example because another user owns the clone, build
+  # without the information.
+  { [ -d "$root/.git" ] && "${build[@]}" -buildvcs=auto ./cmd/ticketsim 2>/dev/null; } ||
+    "${build[@]}" ./cmd/ticketsim || return
+  [ "$ticketsim" = "$work/ticketsim" ] || { mkdir -p "$out" && mv -f "$work/ticketsim" "$ticketsim"; }
 }
 
 # main runs the given steps and saves their results in $out.
 main() {
-  local step dir result=''
-  [ "$*" = report ] || rm -rf "$out/steps/arguments" "$(directory arguments)"
-  # A step counts as unfinished until it has a status, so a run that is killed cannot look as if it had passed.
+  local step result=''
+  mark "$@" || exit 2
   for step; do
-    [ "$step" != report ] || continue
-    if ! declare -F "step_$step" >/dev/null; then
-      refuse "unknown step $step; the steps are:" $(declare -F | sed -n 's/.* step_//p')
-      step=arguments # stands in for the intended step until the next run
-    fi
-    dir=$(directory "$step")
-    rm -rf "$dir" && mkdir -p "$dir" && : >"$dir/exit-status" || refuse "cannot reset $dir"
+    declare -F "step_$step" >/dev/null ||
+      refusal="unknown step $step; the steps are: $(declare -F | sed -n 's/.* step_//p' | xargs)"
   done
-  [ -z "$refused" ] || exit 2
+  [ -z "$refusal" ] || { echo "$0: $refusal" >&2 && exit 2; }
+  [ -z "${NIGHT:-}" ] && [ "$*" = report ] || report_flags+=(--night "$night")
 
-  # The report merges results from different shards only if their executables have the same hash. These flags make the
-  # executable identical regardless of where it is built.
-  local compile=(env CGO_ENABLED=0 go build -C "$root" -trimpath -o "$work/ticketsim")
-  # Try to embed VCS information so that findings include the commit. Skip this if there is no .git directory, because
-  # Go would use an enclosing repository instead. If git fails, for example because another user owns the clone, build
-  # without the information.
-  { [ -d "$root/.git" ] && "${compile[@]}" -buildvcs=auto ./cmd/ticketsim 2>/dev/null; } ||
-    "${compile[@]}" ./cmd/ticketsim || exit 2
-  if [ "$ticketsim" != "$work/ticketsim" ]; then
-    mkdir -p "${ticketsim%/*}" && mv -f "$work/ticketsim" "$ticketsim" || exit 2
-  fi
+  work=$(mktemp -d) || exit 2
+  trap 'rm -rf "$work"' EXIT
+  PATH=$work:$PATH ticketsim=${ticketsim:-$work/ticketsim}
+  compile || exit 2
+
   stopped=''
   # Ctrl-C may also kill the process reading our output. Ignore SIGPIPE so that it does not replace the exit status.
   trap 'stopped=1; trap "" PIPE; kill "${!-}" 2>/dev/null' HUP INT TERM

@@ -16,8 +16,8 @@ import (
 
 const root = "../.."
 
-// seeds gives each of the eight shards about 4,000 seeds. The first chunks are short, so shard 0 writes a checkpoint
-// while most of its work still remains.
+// seeds gives each of the eight shards about 4,000 seeds, so shard 0 writes a checkpoint while most of its work still
+// remains.
 const seeds = "--seeds=4000..36864"
 
 // TestCluster runs the manifests on a real control plane. ".ci/selftest cluster" installs the required programs.
@@ -67,7 +67,7 @@ func checkEviction(t *testing.T, n *node) {
 	n.kubectl("create", "job", "--from=cronjob/sweep", "first")
 	n.runUntil("a checkpoint of shard 0", func() bool {
 		require.Zero(t, n.job("first").Failed)
-		return strings.Contains(readSoFar(filepath.Join(n.claims, "findings/shard-0/chunks.jsonl")), `"chunk":`)
+		return strings.Contains(readSoFar(filepath.Join(n.claims, "findings/shard-0/sweeps/1.json")), `"pass":`)
 	})
 	evicted := n.find("first-0-")[0]
 	n.must(http.MethodPost, podsPath+evicted.pod+"/eviction",
@@ -77,7 +77,7 @@ func checkEviction(t *testing.T, n *node) {
 	status, _ := evicted.status()
 	require.Equal(t, 143, status)
 	require.Len(t, n.find("first-"), 9)
-	require.Contains(t, readSoFar(n.find("first-0-")[1].logFile), "shard 0/8")
+	require.Contains(t, readSoFar(n.find("first-0-")[1].logFile), "continuing an unfinished sweep")
 }
 
 // checkReport compares the merged shards with a single-machine sweep to verify that every seed ran exactly once.
@@ -110,7 +110,8 @@ func checkFailedShard(t *testing.T, n *node) {
 
 	n.kubectl("create", "job", "--from=cronjob/sweep-report", "incomplete")
 	require.Equal(t, 1, n.finish("incomplete").Failed)
-	require.Contains(t, readSoFar(n.find("incomplete-")[0].logFile), "shard 3/8")
+	require.Contains(t, readSoFar(n.find("incomplete-")[0].logFile), "no results for shard 3/8")
+	require.Contains(t, readSoFar(n.find("incomplete-")[0].logFile), "remove the older /findings/shard-3\n")
 }
 
 // setFlag passes a flag of the form --name=value to a cron job's container. It replaces any earlier value, because

@@ -1,4 +1,4 @@
-# A helper pod for copying results with "kubectl cp", which needs tar. The ticketsim image does not include tar.
+# A helper pod for copying and removing results. The ticketsim image includes neither tar nor rm.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -16,7 +16,7 @@ spec:
         limits: {cpu: 500m, memory: 64Mi}
       securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
       volumeMounts:
-        - {name: findings, mountPath: /findings, readOnly: true}
+        - {name: findings, mountPath: /findings}
   volumes:
     - name: findings
       persistentVolumeClaim: {claimName: findings}

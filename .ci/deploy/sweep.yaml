@@ -1,6 +1,6 @@
-# A nightly sweep split into eight shards. Each shard has its own directory on the volume and runs new seeds every
-# night. A pod exits with status 1 if it finds a violation. In the morning, a second job merges the directories into a
-# report. See README.md for how to build the image, start a sweep and get the report.
+# A nightly sweep split into eight shards. Each shard has its own directory on the volume and starts at a random seed.
+# A pod exits with status 1 if it finds a violation. In the morning, a second job writes a report on the directories.
+# See README.md for how to build the image, start a sweep and get the report.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -25,7 +25,7 @@ spec:
       parallelism: 8
       backoffLimitPerIndex: 0 # a failed shard is not retried, and the others continue
       podFailurePolicy:
-        rules: # an evicted pod is replaced and resumes from its directory
+        rules: # an evicted pod is replaced and continues its sweep
           - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
       template:
         spec:
@@ -35,14 +35,10 @@ spec:
           containers:
             - name: ticketsim
               image: ticketing/ticketsim:dev
-              args: [sweep, --for=6h, --night=$(JOB_NAME)-$(JOB_UID), --out=/findings/shard-$(JOB_COMPLETION_INDEX)]
+              args: [sweep, --for=6h, --night=$(JOB_UID), --out=/findings/shard-$(JOB_COMPLETION_INDEX)]
               env:
                 - {name: JOB_COMPLETIONS, value: "8"}
-                # Each job is one nightly run. The run ID includes the UID because manually started jobs can reuse a
-                # name.
-                - name: JOB_NAME
-                  valueFrom: {fieldRef: {fieldPath: "metadata.labels['batch.kubernetes.io/job-name']"}}
-                - name: JOB_UID
+                - name: JOB_UID # each job is one nightly run
                   valueFrom: {fieldRef: {fieldPath: "metadata.labels['batch.kubernetes.io/controller-uid']"}}
               resources:
                 requests: {cpu: "2", memory: 2Gi}

@@ -87,22 +87,23 @@ func TestShards(t *testing.T) {
 	sweep(0, "2", 0, 2)
 	sweep(0, "2", 1, 2)
 	sweep(0, "2", 1, 2)
-	require.NotContains(t, report(0, "2"), "on build", "the script must compile reproducibly")
+	require.Regexp(t, `(?m)^[\d,]+ seeds of mix: passed`, report(0, "2"), "the script must compile reproducibly")
 
 	sweep(0, "3", 0, 2)
-	require.Contains(t, report(3, "3"), "shard-0: no results for shard 1/2")
+	require.Contains(t, report(3, "3"), "mix: no results for shard 1/2")
 }
 
 func TestReportCoversOnlyCurrentClient(t *testing.T) {
 	repo := buggyCopy(t)
 	requireStatus(t, 1, nightly(repo, "2s", "sweep", "report"))
 
-	printed := requireStatus(t, 0, nightly(repo, "2s"), "CLIENT=./sim/example")
-	require.Contains(t, printed, "(not swept in this nightly run): core, full.")
-	requireStatus(t, 0, nightly(repo, "2s", "report"), "CLIENT=./sim/example")
+	printed := requireStatus(t, 0, nightly(repo, "2s"), "CLIENT=./sim/example", "NIGHT=2")
+	require.Contains(t, printed, "other nights: findings/full-shard-0, findings/shard-0.")
+	require.Regexp(t, `(?m)^starting seed \d+, build \w{16}, go1\.\d+`, printed)
+	requireStatus(t, 0, nightly(repo, "2s", "report"), "CLIENT=./sim/example", "NIGHT=2")
 
 	printed = requireStatus(t, 1, nightly(repo, "2s", "sweep", "report"))
-	require.Contains(t, printed, "(not swept in this nightly run): ./sim/example.")
+	require.Contains(t, printed, "other nights: findings/sim-example-")
 }
 
 func TestBuildFailureRemovesPreviousReport(t *testing.T) {
@@ -120,7 +121,7 @@ func TestBuildFailureRemovesPreviousReport(t *testing.T) {
 	left, err := os.ReadDir(filepath.Join(repo, "findings"))
 	require.NoError(t, err)
 	for _, entry := range left {
-		require.True(t, entry.IsDir() || entry.Name() == "night", "%s remains from the old report", entry.Name())
+		require.True(t, entry.IsDir(), "%s remains from the old report", entry.Name())
 	}
 }
 
@@ -159,15 +160,13 @@ func TestReportAfterFailedStart(t *testing.T) {
 	requireStatus(t, 0, build, append(os.Environ(), "CGO_ENABLED=0")...)
 	path := stubBuild(t, program)
 	requireStatus(t, 0, exec.Command(program, "sweep", "--seeds=0..2", "--night=1", "--out", yesterday+"/shard-0"))
-	require.NoError(t, os.WriteFile(filepath.Join(yesterday, "night"), []byte("1\n"), 0o644))
 	requireStatus(t, 0, nightly(repo, "1s", "report"), path, "OUT="+yesterday)
 
 	for name, c := range map[string]struct{ steps, env, unfinished string }{
 		"invalid duration":       {"sweep", "SWEEP_FOR=soon", "sweep"},
-		"steps after the sweep":  {"", "SWEEP_FOR=soon", "explore"},
+		"steps after the sweep":  {"", "GOFLAGS=-invalid", "explore"},
 		"shard without a night":  {"sweep", "JOB_COMPLETION_INDEX=0", "sweep-0"},
 		"unknown second step":    {"sweep nothing", "NIGHT=1", "sweep"},
-		"mistyped step":          {"swep", "", "arguments"},
 		"no temporary directory": {"sweep", "NIGHT=1 TMPDIR=/dev/null", "sweep"},
 		"failed build":           {"sweep", "NIGHT=1 GOFLAGS=-invalid", "sweep"},
 	} {
@@ -180,6 +179,35 @@ func TestReportAfterFailedStart(t *testing.T) {
 			require.Contains(t, printed, "step "+c.unfinished+" did not finish")
 		})
 	}
+
+	for jobs, want := range map[string]int{"success success": 0, "success cancelled": 3, "failure success": 3, "": 3} {
+		requireStatus(t, want, nightly(repo, "1s", "jobs", "report"), path, "OUT="+yesterday, "NIGHT=1", "JOBS="+jobs)
+	}
+}
+
+// Outside this repository, the script writes nothing to the checkout, which may be read-only. Its files follow the
+// umask, and its findings name the commit even for the full client.
+func TestCheckoutStaysUntouched(t *testing.T) {
+	repo, project := newCopy(t), t.TempDir()
+	sh := func(dir, script string) string {
+		c := exec.Command("sh", "-ec", script)
+		c.Dir, c.Env = dir, append(os.Environ(), "REPO="+repo)
+		return requireStatus(t, 0, c)
+	}
+	sh(repo, "rm -rf .git bin; git init -q; git add -f .; git -c user.name=a -c user.email=a@example.com commit -qm a")
+	commit := sh(repo, "git rev-parse HEAD")[:10]
+
+	sh(project, `go mod init app; go mod edit -require ticketing@v0.0.0 -replace "ticketing=$REPO"
+		echo 'package app; import _ "ticketing/cmd/ticketsim"' >app.go; cp "$REPO/go.sum" .; go mod tidy -e`)
+	printed := sh(project, `umask 002; CLIENT=full SWEEP_FOR=1s "$REPO/.ci/nightly"`)
+	require.Contains(t, printed, ", commit "+commit+", go1.")
+	require.Empty(t, sh(project, "find findings ! -perm -664"))
+	require.Empty(t, sh(repo, "git status --porcelain --ignored"))
+
+	// The full client is compiled from the working tree, which may be newer than the tool.
+	printed = sh(repo, "echo >>client/doc.go; '"+project+"/findings/ticketsim' sweep --client full --seeds 0..1")
+	require.True(t, strings.HasPrefix(printed, "starting seed 0, build "), printed)
+	require.Contains(t, printed, ", commit "+commit+"-dirty, go1.")
 }
 
 // stubTool returns the repository path and an environment in which a shell script stands in for ticketsim.
@@ -214,7 +242,7 @@ func TestLinkedRegressionsRun(t *testing.T) {
 func TestSweepDuration(t *testing.T) {
 	repo, env := stubTool(t, "")
 	for duration, quarter := range map[string]string{
-		"1h30m": "1350.000s", "1.5h": "1350.000s", "1m08s": "17.000s", "100ms": "0.025s", "": "7200.000s",
+		"1h30m": "1350000ms", "1.5h": "1350000ms", "1m08s": "17000ms", "100ms": "25ms", "": "7200000ms",
 	} {
 		require.Contains(t, requireStatus(t, 0, nightly(repo, duration, "sweep"), env...), "--for "+quarter)
 	}

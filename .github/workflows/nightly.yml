@@ -3,9 +3,8 @@
 #
 #   gh run download RUN -n report -D findings
 #
-# Each shard resumes from its cached results and starts by replaying its earlier findings. If the cache is evicted,
-# those findings are lost and the sweep restarts at seed 0, so commit any replay file you want to keep. Do the same
-# before removing shards from the matrix, because their caches will no longer be restored.
+# Each shard keeps its directory in a cache, and starts by replaying its earlier findings. If the cache is evicted or
+# the shard is removed from the matrix, those findings are lost, so commit any replay file you want to keep.
 name: nightly
 on:
   schedule:
@@ -95,16 +94,10 @@ jobs:
           pattern: results-*
           path: findings
           merge-multiple: true
-      - name: Record failed jobs, which may have uploaded nothing
-        if: contains(needs.*.result, 'failure') || contains(needs.*.result, 'cancelled')
-        env:
-          NEEDS: ${{ toJSON(needs) }}
-        run: |
-          mkdir -p findings/steps/jobs
-          echo "$NEEDS" >findings/steps/jobs/stdout
-          echo 3 >findings/steps/jobs/exit-status
       - run: sh -c "$SET_UP"
-      - run: .ci/nightly report
+      - run: .ci/nightly jobs report
+        env:
+          JOBS: ${{ join(needs.*.result, ' ') }} # a job that failed may have uploaded nothing
       - run: cat findings/summary.md >>"$GITHUB_STEP_SUMMARY"
         if: always()
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0

@@ -7,6 +7,8 @@ on:
 permissions:
   contents: read
 concurrency: selftest
+env:
+  NIGHT: ${{ github.run_id }} # stays the same across "Re-run failed jobs"
 jobs:
   steps:
     runs-on: ubuntu-24.04
@@ -14,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        steps: # every .ci/selftest step except report
+        steps: # every .ci/selftest step except jobs and report
           - example policy oracle fingerprints fuzz platforms debugger
           - renumbered current_go
           - mutants
@@ -57,15 +59,9 @@ jobs:
           pattern: results-*
           path: selftest
           merge-multiple: true
-      - name: Record failed jobs, which may have uploaded nothing
-        if: contains(needs.*.result, 'failure') || contains(needs.*.result, 'cancelled')
+      - run: .ci/selftest jobs report
         env:
-          NEEDS: ${{ toJSON(needs) }}
-        run: |
-          mkdir -p selftest/steps/jobs
-          echo "$NEEDS" >selftest/steps/jobs/stdout
-          echo 3 >selftest/steps/jobs/exit-status
-      - run: .ci/selftest report
+          JOBS: ${{ join(needs.*.result, ' ') }} # a job that failed may have uploaded nothing
       - run: cat selftest/summary.md >>"$GITHUB_STEP_SUMMARY"
         if: always()
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
