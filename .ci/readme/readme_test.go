@@ -22,7 +22,7 @@ const (
 )
 
 // guides lists the other documents that contain examples. They do not show command output.
-var guides = []string{clientGuideFile, manualFile}
+var guides = []string{clientGuideFile, manualFile, "../../cmd/ticketsim/LIVE.md"}
 
 var update = flag.Bool("update", false, "rewrite the output shown in README.md, and the screenshot")
 
