@@ -87,9 +87,9 @@ func (w *batchRunner) close() {
 }
 
 // run runs a batch and then reruns its findings to confirm them. If a seed crashes the worker process, run stops after
-// that seed and returns crashed == true. Any returned error wraps ErrWorker or ErrDriver. The sum is valid even if
-// there is an error.
-func (w *batchRunner) run(b batch) (sum Sum, crashed bool, err error) {
+// that seed. Any returned error wraps ErrWorker or ErrDriver. The sum is valid even if there is an error.
+func (w *batchRunner) run(b batch) (sum Sum, err error) {
+	crashed := false
 	switch {
 	case b.Driver != "":
 		sum, crashed, err = w.runDriver(b)
@@ -98,8 +98,11 @@ func (w *batchRunner) run(b batch) (sum Sum, crashed bool, err error) {
 	default:
 		sum = b.runOn(w.primary, w.verifier)
 	}
+	if crashed {
+		sum.Crashes = 1
+	}
 	w.examineFindings(&sum)
-	return sum, crashed, err
+	return sum, err
 }
 
 // runDriver runs a batch against a driver. If the driver cannot be tested at all, runDriver returns an error rather

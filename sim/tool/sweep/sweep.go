@@ -118,15 +118,13 @@ type scheduler struct {
 	unassigned Range              // seeds not yet handed to a worker
 	ahead      map[uint64]outcome // finished batches that wait for an earlier one, by first seed
 	total      Total
-	crashes    int   // number of runs that crashed or hung, excluding Options.Done
 	stopped    error // the reason to stop early, or nil
 }
 
 // An outcome holds the return values of batchRunner.run.
 type outcome struct {
-	sum     Sum
-	crashed bool
-	err     error
+	sum Sum
+	err error
 }
 
 // work is a worker's main loop. It runs batches until the sweep ends.
@@ -137,8 +135,8 @@ func (s *scheduler) work(ctx context.Context) {
 	var seeds Range // seeds left in the current batch; after a crash, the next iteration resumes with these
 	for s.assign(ctx, &seeds) {
 		b := batch{Spec: s.Spec, Known: s.Known, Seeds: seeds, UntilFailure: s.UntilFailure, SweepFrom: s.Seeds.From}
-		sum, crashed, err := w.run(b)
-		s.record(seeds.From, outcome{sum, crashed, err})
+		sum, err := w.run(b)
+		s.record(seeds.From, outcome{sum, err})
 		if err != nil {
 			return
 		}
@@ -186,9 +184,6 @@ func (s *scheduler) record(first uint64, o outcome) {
 
 		s.total.Add(&next.sum)
 		s.total.applyKnown()
-		if next.crashed {
-			s.crashes++
-		}
 		if s.Progress != nil {
 			s.stopped = s.Progress(&s.total)
 		}
@@ -201,7 +196,7 @@ func (s *scheduler) limitReached() error {
 	switch {
 	case s.total.Seeds == s.Seeds.Len():
 		return nil
-	case s.crashes >= crashesMax:
+	case s.total.Crashes >= crashesMax:
 		return ErrCrashesMax
 	case s.FindingsMax > 0 && s.total.NumFindings() >= s.FindingsMax:
 		return ErrFindingsMax

@@ -67,6 +67,11 @@ func TestLimitStopsAtTheSameSeedWithAnyWorkers(t *testing.T) {
 	again, err := sweep.Run(t.Context(), o)
 	require.ErrorIs(t, err, sweep.ErrFindingsMax)
 	require.Equal(t, one, again, "a sweep that was killed while shrinking runs no more seeds")
+
+	o.Done = sweep.Sum{Seeds: 5, Crashes: 5}
+	again, err = sweep.Run(t.Context(), o)
+	require.ErrorIs(t, err, sweep.ErrCrashesMax)
+	require.EqualValues(t, 5, again.Seeds)
 }
 
 func TestUntilFailureStopsAtTheLowestFailingSeed(t *testing.T) {

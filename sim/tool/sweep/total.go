@@ -46,6 +46,7 @@ type Sum struct {
 	Scenarios  map[string]uint64      `json:"scenarios"` // runs by scenario
 	Steps      int64                  `json:"steps"`
 	Operations int64                  `json:"operations"`
+	Crashes    uint64                 `json:"crashes,omitempty"` // batches that ended in a crash or hang
 	Hash       sim.Hash               `json:"hash"`              // digest of all traces, independent of their order
 	Summary    summary.Summary        `json:"summary"`           // what the runs tested
 	Probes     map[string]uint64      `json:"probes,omitzero"`   // hits by coverage probe
@@ -61,6 +62,7 @@ func (s *Sum) Add(other *Sum) {
 	s.Steps += other.Steps
 	s.Operations += other.Operations
 	s.Summary.Add(&other.Summary)
+	s.Crashes += other.Crashes
 	s.Hash += other.Hash
 	s.Verdicts = summary.AddCounts(s.Verdicts, other.Verdicts)
 	s.Scenarios = summary.AddCounts(s.Scenarios, other.Scenarios)
