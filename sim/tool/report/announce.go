@@ -38,7 +38,7 @@ func (a *Announcer) Update(total *sweep.Total) {
 		share, _ := total.Known.Percentage(id)
 		where := fmt.Sprintf("%s of %s so far, over three times the expected %v",
 			FormatNumber(o.Runs), Plural(total.Seeds, "seed"), share)
-		command := ruleCommand(total, id, o.FirstSeed)
+		command := violationCommand(total, id)
 		if a.Command != nil {
 			command = a.Command(o.FirstSeed, id)
 		}

@@ -33,8 +33,7 @@ func violationRows(c *sweep.Total) []row {
 			if c.Percentage(id) <= 3*share {
 				why += " in one shard"
 			}
-			command := ruleCommand(c, id, o.FirstSeed)
-			fresh = append(fresh, row{Label: "too often", Items: []string{text, why, command}})
+			fresh = append(fresh, row{Label: "too often", Items: []string{text, why, violationCommand(c, id)}})
 		case c.Known.Accepts(id):
 			known = append(known, row{Label: "known", Items: []string{text}})
 		default:
@@ -45,6 +44,13 @@ func violationRows(c *sweep.Total) []row {
 		unseen = append(unseen, row{Label: "not seen", Items: []string{entry + " is fixed or needs more seeds"}})
 	}
 	return slices.Concat(known, unseen, fresh)
+}
+
+// violationCommand returns a command that fails with the first occurrence of a violation, even if that is a known one.
+func violationCommand(c *sweep.Total, id string) string {
+	o := c.Violations[id]
+	_, others := o.After.Split([]string{id})
+	return SeedCommand(o.FirstSeed, c.Spec, KnownFlag(others)...)
 }
 
 // onlyKnown reports whether the given rule was broken only by known violations.

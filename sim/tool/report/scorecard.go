@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"ticketing/model/rule"
-	"ticketing/model/trace"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
@@ -47,8 +46,8 @@ func scoreRows(c *sweep.Total) (rows []scoreRow) {
 	return rows
 }
 
-// ruleCommand returns a command that reruns a seed to reproduce the given violation, even if it is a known one. If an
-// invariant was violated, the command disables the other checks, since one of them might fail first and end the run.
+// ruleCommand returns a command that reruns a seed to reproduce a violation of the given rule, even if it is a known
+// one. The command disables the other checks, since one of them might fail first and end the run.
 //
 // ruleCommand returns "" if the sweep detected nondeterminism, because rerunning the seed might not reproduce the
 // violation.
@@ -57,7 +56,6 @@ func ruleCommand(c *sweep.Total, id string, seed uint64) string {
 		return ""
 	}
 	s := c.Spec
-	id, _, _ = strings.Cut(id, trace.IDSeparator)
 	s.Checks = spec.Checks(rule.SetOf(id))
 	for i := range (rule.SetOf(id) & rule.OfContract).All {
 		if c.Summary.Scorecard[i].Unobservable > 0 { // The rule cannot be selected by itself for this client.

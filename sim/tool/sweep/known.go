@@ -39,6 +39,8 @@ func LoadKnown(name string) (spec.Known, error) {
 type Occurrences struct {
 	Runs      uint64 `json:"runs"`
 	FirstSeed uint64 `json:"first_seed"` // the lowest seed
+	// After holds the known entries that FirstSeed needs to get as far as this violation.
+	After spec.Known `json:"after,omitempty"`
 	// Accepted reports whether the sweep's known list covers the violation at this frequency.
 	Accepted bool `json:"accepted,omitempty"`
 }
@@ -49,7 +51,9 @@ func (s *Sum) addViolation(id string, o Occurrences) {
 	}
 	if old, ok := s.Violations[id]; ok {
 		o.Runs += old.Runs
-		o.FirstSeed = min(o.FirstSeed, old.FirstSeed)
+		if old.FirstSeed < o.FirstSeed {
+			o.FirstSeed, o.After = old.FirstSeed, old.After
+		}
 		o.Accepted = o.Accepted && old.Accepted // One shard cannot accept a violation for another.
 	}
 	s.Violations[id] = o
@@ -86,8 +90,12 @@ func (s *Sum) NewViolations() []string {
 	return slices.DeleteFunc(s.ViolationIDs(), func(id string) bool { return s.Violations[id].Accepted })
 }
 
-// UnseenKnown returns the entries in t.Known that matched no violation.
+// UnseenKnown returns the entries in t.Known that matched no failure.
 func (t *Total) UnseenKnown() []string {
-	_, unused := t.Known.Split(t.ViolationIDs())
+	ids := t.ViolationIDs()
+	for _, f := range t.Findings { // A crash loses the run's violations.
+		ids = append(ids, f.ID)
+	}
+	_, unused := t.Known.Split(ids)
 	return unused.Entries()
 }

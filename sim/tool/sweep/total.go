@@ -83,8 +83,9 @@ func (s *Sum) addResult(r *sim.Result) {
 	// 0, so add a constant (the SplitMix64 increment) to make seed 0 affect the hash too.
 	s.Hash += sim.Hash(choice.Mix(choice.Mix(r.Seed+0x9e3779b97f4a7c15) ^ uint64(r.Hash)))
 
-	for _, id := range r.Violations {
-		s.addViolation(id, Occurrences{Runs: 1, FirstSeed: r.Seed})
+	for i, id := range r.Violations {
+		earlier, _ := r.Known.Split(r.Violations[:i])
+		s.addViolation(id, Occurrences{Runs: 1, FirstSeed: r.Seed, After: earlier})
 	}
 	s.Scenarios = summary.AddCounts(s.Scenarios, map[string]uint64{r.Scenario: 1})
 
