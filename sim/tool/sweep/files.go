@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -37,15 +38,22 @@ type savedFile struct {
 // Replay runs every replay file in the directory and saves the outcomes in the Result. Any other failure that turns up
 // along the way gets its own finding and replay file. If ctx is done, Replay skips the remaining files.
 func (s *Store) Replay(ctx context.Context) error {
+	entries, err := os.ReadDir(s.result.Dir)
+	if err != nil {
+		return err
+	}
 	var others []Recording
 	s.result.Replayed = nil
-	for _, name := range s.glob("*" + replayExt) {
-		if ctx.Err() != nil {
-			break
+	for _, e := range entries {
+		if filepath.Ext(e.Name()) != replayExt || ctx.Err() != nil {
+			continue
 		}
-		f, found := s.runFile(name)
+		f, found := s.runFile(e.Name())
 		s.result.Replayed = append(s.result.Replayed, f)
 		others = append(others, found...)
+		if err := s.Save(); err != nil {
+			return err
+		}
 	}
 
 	for _, run := range others {

@@ -28,8 +28,8 @@ const (
 	// property. Either the bug is fixed or the runs did not trigger it. [Replayed.Others] lists any unrelated failures
 	// found by fuzzing.
 	NotReproduced ReplayState = "no longer reproduces"
-	// Accepted means that [Session.Known] accepts the recorded failure, whether or not it recurs. If the run fails in
-	// another way, [Replayed.Others] contains it.
+	// Accepted means that [Session.Known] accepts the recorded failure, whether or not it recurs. [Replayed.Others]
+	// lists the runs that fail in another way.
 	Accepted ReplayState = "accepted as known"
 	// Unreadable means that the file cannot be loaded, or is for another client.
 	Unreadable ReplayState = "unreadable"
@@ -103,11 +103,8 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	case res.Fails() && f.Expects(res):
 		r.State = StillFails
 		return r
-	case s.Known.Accepts(f.ID()):
-		r.State = Accepted
-		if res.Fails() {
-			r.Others = []Recording{r.Recording}
-		}
+	case res.Fails() && s.Known.Accepts(f.ID()):
+		r.State, r.Others = Accepted, []Recording{r.Recording}
 		return r
 	case res.Fails():
 		r.State = FailsDifferently
@@ -124,6 +121,10 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 
 	if r.Others = search.others; len(r.Others) > 0 {
 		r.Recording = r.Others[0]
+	}
+	if s.Known.Accepts(f.ID()) {
+		r.State = Accepted
+		return r
 	}
 	r.Why = search.note()
 	if f.Fails() {
@@ -227,6 +228,8 @@ func (x *search) failsFile(res *sim.Result) bool {
 		return true
 	case Untestable(res) != nil: // Do not mistake an untestable driver for a fixed bug.
 		return true
+	case x.session.Known.Accepts(x.file.ID()): // The failure has another ID, and needs a file of its own.
+		return false
 	}
 	return res.Property == x.file.Property
 }

@@ -69,8 +69,9 @@ func (s *Store) open() error {
 	}
 	// Remove what a killed sweep left behind. Package renameio names a temporary file ".NAME" followed by a number.
 	for _, pattern := range []string{".*" + replayExt + "[0-9]*", resultsDir + "/.*.json[0-9]*"} {
-		for _, name := range s.glob(pattern) {
-			os.Remove(filepath.Join(r.Dir, name))
+		names, _ := fs.Glob(os.DirFS(r.Dir), pattern) // The pattern is valid.
+		for _, name := range names {
+			os.Remove(s.path(name))
 		}
 	}
 
@@ -112,12 +113,6 @@ func (s *Store) lockDir() error {
 	host, _ := os.Hostname()
 	holder := fmt.Appendf(nil, "process %d on %s, since %s", os.Getpid(), host, time.Now().Format(time.DateTime))
 	return maybe.WriteFile(note, holder, 0o666)
-}
-
-// glob returns the names of the directory's files that match a valid pattern.
-func (s *Store) glob(pattern string) []string {
-	names, _ := fs.Glob(os.DirFS(s.result.Dir), pattern)
-	return names
 }
 
 // addFile saves the sweep under the next number and removes the oldest result files.

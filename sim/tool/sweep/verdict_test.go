@@ -138,6 +138,18 @@ func TestAcceptedFileHidesNoLaterFailure(t *testing.T) {
 	require.EqualValues(t, found.ID, findings[0].ReplayKnown, "the new file's run passes through the accepted failure")
 }
 
+func TestAcceptedFileIsStillFuzzed(t *testing.T) {
+	// Without draws, the file's own run makes no call. Its fuzzed runs break the same rule in another way.
+	spec := contended
+	spec.Faults = "caller.forget=1"
+	old := &replay.File{Spec: spec, Verdict: sim.Violation, Property: "values", Symptom: "a:b", Step: 1000}
+	s := NewSession(busy.client)
+	s.Known = "values:a:b"
+	r := s.Replay(old, false)
+	require.Equal(t, Accepted, r.State)
+	require.True(t, containsID(r.Others, "values:outcome-reached.busy:reply-read"))
+}
+
 func TestFuzzedRunsOutlastALateFailure(t *testing.T) {
 	late := &replay.File{Spec: sim.Spec{Scenario: "calm"}, Verdict: sim.Violation, Step: 500_000, Seeded: true}
 	x := NewSession(nil).newSearch(late, &Replayed{Recording: Recording{File: late}}, nil)
