@@ -10,11 +10,13 @@
 # first failing step. A signal stops the current step, but the results so far are kept.
 set -uo pipefail
 root=$(dirname "$0")/..
-night=${NIGHT:-$(date -u +%Y-%m-%dT%H:%M:%SZ)}
+started=$(date -u +%Y-%m-%dT%H:%M:%SZ)
+night=${NIGHT:-$started}
 shard=${JOB_COMPLETION_INDEX:+-$JOB_COMPLETION_INDEX} # a suffix for the files of a sharded run
-ticketsim=''    # where to keep the executable; by default, it is temporary
-report_flags=() # extra flags for the report
-refusal=''      # describes a bad setting; main prints it and exits, but only after marking the steps
+ticketsim='' # where to keep the executable; by default, it is temporary
+refusal=''   # describes a bad setting; main prints it and exits, but only after marking the steps
+report_flags=()
+[ -z "${NIGHT:-}" ] && [ "$*" = report ] || report_flags=(--night "$night")
 export GOFLAGS="${GOFLAGS:-} -buildvcs=false"
 
 # fail sets the current step's status, unless the step has already failed.
@@ -52,11 +54,7 @@ record() {
   local keep=$out/steps/$1$shard began=$SECONDS PATH=$PATH
   "step_$1" > >(save "$keep/stdout") 2> >(save "$keep/stderr" >&2) || fail 2
   [ -z "$stopped" ] || fail 143
-  if [ ! -f "$keep/night" ]; then # Mark the step again, or a later report could pass on partial results.
-    echo "$0: $keep was removed during the run" >&2
-    mark "$1"
-    exit 2
-  fi
+  check_marks "$1"
   echo "${status:-0}" >"$keep/exit-status" || exit 2
   echo "-- $1: status ${status:-0}, $((SECONDS - began)) s" >&2
 }
@@ -75,8 +73,20 @@ mark() {
   for step; do
     [ "$step" != report ] && declare -F "step_$step" >/dev/null || continue
     dir=$out/steps/$step$shard
-    mkdir -p "$dir" && : >"$dir/exit-status" && echo "$night" >"$dir/night" || return
-    find "$dir/" -mindepth 1 ! -name exit-status ! -name night -delete || return
+    mkdir -p "$dir" && : >"$dir/exit-status" && find "$dir/" -mindepth 1 ! -name exit-status -delete &&
+      echo "$night" >"$dir/night" && echo "$started" >"$dir/began" || return
+  done
+}
+
+# check_marks exits unless the given steps still belong to this run. Otherwise the report would leave them out.
+check_marks() {
+  local step dir
+  for step; do
+    dir=$out/steps/$step$shard
+    [ "$step" != report ] && [ "$(cat "$dir/night" 2>/dev/null)" != "$night" ] || continue
+    echo "$0: $dir was removed during the run, or another run took it over" >&2
+    [ -d "$dir" ] || mark "$step"
+    exit 2
   done
 }
 
@@ -100,7 +110,6 @@ main() {
       refusal="unknown step $step; the steps are: $(declare -F | sed -n 's/.* step_//p' | xargs)"
   done
   [ -z "$refusal" ] || { echo "$0: $refusal" >&2 && exit 2; }
-  [ -z "${NIGHT:-}" ] && [ "$*" = report ] || report_flags+=(--night "$night")
 
   work=$(mktemp -d) || exit 2
   trap 'rm -rf "$work"' EXIT
@@ -115,6 +124,7 @@ main() {
     if [ -n "$stopped" ]; then
       result=${result:-143}
     elif [ "$step" = report ]; then
+      check_marks "$@"
       step_report
       result=$status
     else

@@ -232,6 +232,18 @@ func TestRemovedResultsFailTheStep(t *testing.T) {
 	require.Contains(t, requireStatus(t, 2, nightly(repo, "1s", "explore"), env...), "was removed during the run")
 }
 
+func TestOverlappingRunDoesNotPass(t *testing.T) {
+	// While the second step runs, another night marks the first, which has failed.
+	repo, env := stubTool(t, `case $1 in explore) exit 1 ;; run) echo other >"$OUT/steps/explore/night" ;; esac`)
+	c := nightly(repo, "1s", "explore", "regressions", "report")
+	require.Contains(t, requireStatus(t, 2, c, append(env, "REGRESSIONS=seeds")...), "another run took it over")
+}
+
+func TestDroppedStepDoesNotReportAnEarlierNight(t *testing.T) {
+	repo, env := stubTool(t, "")
+	require.Contains(t, requireStatus(t, 0, nightly(repo, "1s", "regressions", "report"), env...), " --night ")
+}
+
 func TestLinkedRegressionsRun(t *testing.T) {
 	repo, env := stubTool(t, "exit 1")
 	dir := t.TempDir()

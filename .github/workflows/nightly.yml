@@ -43,18 +43,18 @@ jobs:
       - uses: actions/cache/restore@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
         with:
           path: findings
-          key: results-${{ matrix.shard }}-${{ github.run_id }}-${{ github.run_attempt }}
-          restore-keys: results-${{ matrix.shard }}-
+          key: results-${{ strategy.job-index }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: results-${{ strategy.job-index }}-
       - run: exec .ci/nightly sweep # exec lets the script receive the signal if the run is cancelled
       - uses: actions/cache/save@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
         if: always()
         with:
           path: findings
-          key: results-${{ matrix.shard }}-${{ github.run_id }}-${{ github.run_attempt }}
+          key: results-${{ strategy.job-index }}-${{ github.run_id }}-${{ github.run_attempt }}
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
         if: always()
         with:
-          name: results-${{ matrix.shard }}
+          name: results-${{ strategy.job-index }}
           path: findings
           retention-days: 30
           overwrite: true # a rerun replaces the artifact

@@ -95,11 +95,12 @@ func checkReport(r *report.Report, empty []string) (err error) {
 		err = errors.Join(err, exitWith(statusUnknown, "%s contains no results from sweep --out", dir))
 	}
 	if r.Night != "" && len(r.Totals)+len(r.Steps) == 0 {
-		err = errors.Join(err, exitWith(statusUnknown, "no results for nightly run %s", r.Night))
+		err = errors.Join(err, exitWith(statusUnknown, "no results for nightly run %s among the latest of each directory", r.Night))
 	}
 	if r.Mixed {
 		err = errors.Join(err, exitWith(statusUnknown,
-			"the results belong to different nights: choose one with --night, or remove the older %s",
+			"the results belong to different nights: choose one with --night, or save any replay files that you need "+
+				"and remove the older %s",
 			strings.Join(r.OtherNights, " ")))
 	}
 	return err

@@ -241,6 +241,8 @@ func (c *sweepCmd) conclude(t *tool, r *sweep.Result, store *sweep.Store, finish
 	if finished && interrupted == nil {
 		s, reason := statusOf(err)
 		r.Verdict = &sweep.Verdict{Status: int(s), Reason: reason}
+	} else {
+		fmt.Fprintln(t.stderr, "the sweep is unfinished; the same command continues it")
 	}
 	return errors.Join(err, outError(store.Save()))
 }

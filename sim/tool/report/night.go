@@ -206,6 +206,8 @@ const dateLayout = "2006-01-02 15:04"
 func (r *Report) NightText() (text string) {
 	switch {
 	case r.Began.IsZero():
+	case r.Mixed:
+		text = fmt.Sprintf("This report mixes several nights. The latest began on %s UTC.", r.Began.Format(dateLayout))
 	case r.Night == "":
 		text = fmt.Sprintf("This report covers the results since %s UTC.", r.Began.Format(dateLayout))
 	default:

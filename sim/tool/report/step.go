@@ -9,14 +9,12 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // StepFile is the name of the file that holds a CI step's exit status. Any directory containing this file is treated as
 // a [Step]. The file is empty until the step finishes, and then contains a decimal number or the word "skipped".
 const StepFile = "exit-status"
-
-// nightFile is written once, when a step is first marked as unfinished.
-const nightFile = "night"
 
 // Special values of Step.Status for steps that have no exit status.
 const (
@@ -28,8 +26,8 @@ const (
 const tailBytes = 8 << 10
 
 // A Step is the outcome of one step of a CI job, such as running the model checker or the unit tests. It is stored as a
-// directory containing a [StepFile]. The optional files "night", "stdout" and "stderr" hold the ID of the step's nightly
-// run and the step's output.
+// directory containing a [StepFile]. The other files are optional: "night" contains the nightly run ID, "began" the
+// run's start time in RFC 3339 format, and "stdout" and "stderr" the step's output.
 type Step struct {
 	Name   string `json:"name"`             // the name of the directory
 	Status int    `json:"status"`           // the exit status, Unfinished or Skipped
@@ -41,18 +39,15 @@ type Step struct {
 // ReadStep reads the step in dir. It returns an error if a file is unreadable or the [StepFile] is missing.
 func ReadStep(dir string) (Step, error) {
 	s := Step{Name: filepath.Base(dir), origin: origin{dir: dir}}
-	if info, err := os.Stat(filepath.Join(dir, nightFile)); !errors.Is(err, os.ErrNotExist) {
-		night, readErr := readTail(filepath.Join(dir, nightFile))
-		if err := cmp.Or(err, readErr); err != nil {
-			return s, err
-		}
-		s.night, s.began = strings.TrimSpace(night), info.ModTime()
-	}
-
+	night, nightErr := readOptional(filepath.Join(dir, "night"))
+	began, beganErr := readOptional(filepath.Join(dir, "began"))
 	text, err := readTail(filepath.Join(dir, StepFile))
-	if err != nil {
+	if err := cmp.Or(err, nightErr, beganErr); err != nil {
 		return s, err
 	}
+	s.night = strings.TrimSpace(night)
+	s.began, _ = time.Parse(time.RFC3339, strings.TrimSpace(began)) // The time never affects a verdict.
+
 	if text = strings.TrimSpace(text); text == "skipped" {
 		s.Status = Skipped
 	} else if s.Status, err = strconv.Atoi(text); err != nil {
@@ -63,13 +58,22 @@ func ReadStep(dir string) (Step, error) {
 	}
 
 	for _, stream := range []string{"stdout", "stderr"} {
-		text, err := readTail(filepath.Join(dir, stream))
-		if err != nil && !errors.Is(err, os.ErrNotExist) {
+		text, err := readOptional(filepath.Join(dir, stream))
+		if err != nil {
 			return s, err
 		}
 		s.Output += text
 	}
 	return s, nil
+}
+
+// readOptional is like readTail, but treats a missing file as empty.
+func readOptional(name string) (string, error) {
+	text, err := readTail(name)
+	if errors.Is(err, os.ErrNotExist) {
+		return "", nil
+	}
+	return text, err
 }
 
 func readTail(name string) (string, error) {
