@@ -60,7 +60,7 @@ func TestExamples(t *testing.T) {
 	repo := filepath.Join(t.TempDir(), "ticketing")
 	require.NoError(t, os.CopyFS(repo, os.DirFS("../..")))
 	// Start a fresh git history so that the test does not depend on what is committed in the original.
-	mustRun(t, repo, "rm -rf .git findings && git init -q && git config user.name test && "+
+	mustRun(t, repo, "rm -rf .git findings results && git init -q && git config user.name test && "+
 		"git config user.email test@example.com && git add . && git commit -qm start")
 
 	if *update {
@@ -89,7 +89,7 @@ func TestExamples(t *testing.T) {
 
 	summary := readFile(t, filepath.Join(repo, "findings/summary.md"))
 	require.Contains(t, summary, "step sweep passed", "the report must come from the nightly run")
-	require.Contains(t, summary, "## Passed", "different builds from go run and .ci/nightly must not fail the report")
+	require.Contains(t, summary, "## Passed")
 
 	var png string
 	if *update {
