@@ -90,14 +90,13 @@ func (c *sweepCmd) Run(t *tool) error {
 		return err
 	}
 	finished, err := c.runSeeds(t, r, store, client)
-	if errors.Is(err, sweep.ErrDriver) && r.Seeds == 0 {
-		return err
-	}
-	if names := r.NotInjected(); names != nil {
+	if names := r.NotInjected(); names != nil && r.Seeds > 0 {
 		fmt.Fprintln(t.stderr, "ticketsim: --faults: no seed injected", strings.Join(names, ", "))
 	}
 	err = c.conclude(t, r, store, finished, err)
-	c.print(t, r, err)
+	if r.Seeds > 0 || !errors.Is(err, sweep.ErrDriver) {
+		c.print(t, r, err)
+	}
 	return err
 }
 
@@ -188,7 +187,8 @@ func (c *sweepCmd) runSeeds(t *tool, r *sweep.Result, store *sweep.Store, a *ada
 	var limit time.Duration
 	if r.Flags.For > 0 {
 		var cancel func()
-		limit = r.Flags.For - earlierTime
+		// Even if the time is up, retry the next batch: an error in it may be why the sweep is unfinished.
+		limit = max(r.Flags.For-earlierTime, min(r.Flags.For, time.Second))
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
@@ -217,6 +217,8 @@ func (c *sweepCmd) runSeeds(t *tool, r *sweep.Result, store *sweep.Store, a *ada
 		return true, exitWith(statusUnknown, "--max-findings %d ended the sweep early", c.MaxFindings)
 	case errors.Is(err, sweep.ErrCrashesMax):
 		return true, exitWith(statusUnknown, "%v", err)
+	case errors.Is(err, sweep.ErrDriver):
+		return true, err
 	case errors.Is(err, sweep.ErrWorker):
 		return false, exitWith(statusInternal, "%v", err)
 	}

@@ -86,7 +86,10 @@ func (s *Store) runFile(name string) (f Finding, others []Recording) {
 	if r.Why != "" { // Fuzzed runs took place, and any of them may have needed any entry.
 		f.ReplayKnown = session.Known
 	}
-	switch {
+	switch err := Untestable(&r.Result); {
+	case err != nil:
+		f.Replay, f.Note = Unreadable, s.path(name)+": "+err.Error()
+		return f, nil
 	case r.State == Unreadable:
 		f.Note = s.path(name) + ": " + r.Why + "; move it to the directory for that client"
 		f.Example.Spec = file.Spec

@@ -31,7 +31,7 @@ const (
 	// Accepted means that [Session.Known] accepts the recorded failure, whether or not it recurs. [Replayed.Others]
 	// lists the runs that fail in another way.
 	Accepted ReplayState = "accepted as known"
-	// Unreadable means that the file cannot be loaded, or is for another client.
+	// Unreadable means that the file cannot be loaded, or that its client is not the session's or cannot be tested.
 	Unreadable ReplayState = "unreadable"
 )
 
