@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -191,10 +192,20 @@ func (s *Store) Shrink(ctx context.Context, workers int) error {
 	if err := s.Checkpoint(); err != nil {
 		return err
 	}
+	byFile := map[string]*Finding{}
+	for i, f := range s.result.Replayed { // An interrupted sweep may have left a seed behind.
+		if f.Replay == StillFails {
+			byFile[f.ReplayFile] = &s.result.Replayed[i]
+		}
+	}
+	for i, f := range s.result.Findings {
+		byFile[f.ReplayFile] = &s.result.Findings[i]
+	}
+
 	var g errgroup.Group
 	g.SetLimit(max(1, workers))
-	for i := range s.result.Findings {
-		g.Go(func() error { return s.saveShrunk(ctx, &s.result.Findings[i]) })
+	for _, name := range slices.Sorted(maps.Keys(byFile)) {
+		g.Go(func() error { return s.saveShrunk(ctx, byFile[name]) })
 	}
 	return g.Wait()
 }
@@ -211,7 +222,7 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 	if err != nil {
 		return err
 	}
-	if res.ID() != f.ID { // A nondeterministic client may not fail the same way twice.
+	if res.ID() != f.ID { // The client is nondeterministic, or the example is a fuzzed run.
 		return nil
 	}
 

@@ -193,7 +193,7 @@ func TestInterruptedSweepIsShrunkByTheNext(t *testing.T) {
 	require.True(t, load(t, name).Seeded)
 	require.Equal(t, NotReproduced, correct.night(t, t.Context(), dir, Range{})[0].Replay)
 
-	busy.night(t, t.Context(), dir, Range{To: 10})
+	busy.night(t, t.Context(), dir, Range{}) // No seed has to hit the finding again.
 	require.False(t, load(t, name).Seeded)
 }
 
