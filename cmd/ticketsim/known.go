@@ -17,8 +17,10 @@ const knownFlagHelp = "Accept the known violations listed in FILE, one ID=N% per
 func loadKnown(args []string) (all spec.Known, err error) {
 	for _, arg := range args {
 		list, err := spec.ParseKnown(arg)
-		if _, statErr := os.Stat(arg); statErr == nil || list == "" {
+		if _, statErr := os.Stat(arg); statErr == nil || err == nil && list == "" {
 			list, err = sweep.LoadKnown(arg)
+		} else if err != nil {
+			err = fmt.Errorf("%v; as a list of IDs: %w", statErr, err)
 		}
 		if err != nil {
 			return "", fmt.Errorf("--known: %w", err)

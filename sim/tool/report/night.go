@@ -161,7 +161,7 @@ type Night struct {
 	Commits  []string  `json:"commits,omitempty"`
 	Seeds    uint64    `json:"seeds"`
 	Findings []string  `json:"findings,omitempty"` // IDs of the failures and of the violations that were not accepted
-	Passed   bool      `json:"passed"`             // all of these sweeps passed
+	Passed   bool      `json:"sweeps_passed"`      // all of these sweeps passed; steps and missing shards are not recorded
 }
 
 // addHistory adds a sweep that does not count to r.History.
