@@ -39,6 +39,9 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 	if crashKind == "killed" {
 		killAfterManySteps()
 	}
+	if crashKind == "worn-out" && stepsTaken.Add(1) == 3000 {
+		os.Exit(0)
+	}
 	if crashKind == "livelock" && in.Kind == demux.InputTick { // so the timer stays due
 		return nil
 	}

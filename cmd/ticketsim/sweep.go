@@ -219,6 +219,8 @@ func (c *sweepCmd) runSeeds(t *tool, r *sweep.Result, store *sweep.Store, a *ada
 		return true, exitWith(statusUnknown, "%v", err)
 	case errors.Is(err, sweep.ErrDriver):
 		return true, err
+	case errors.Is(err, sweep.ErrUnrepeatable): // A continuation would start a new worker, and forget the crash.
+		return true, exitWith(statusInternal, "%v", err)
 	case errors.Is(err, sweep.ErrWorker):
 		return false, exitWith(statusInternal, "%v", err)
 	}

@@ -143,7 +143,7 @@ func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 	// If every seed passed this time, report the crash as an error. Otherwise assume that a failing seed caused it.
 	// That seed's result may not show the crash, because an earlier failed check takes precedence.
 	if err == nil && sum.Failed() == 0 {
-		return Sum{}, false, fmt.Errorf("%w on seeds %v, but not when they were rerun: %s", ErrWorker, b.Seeds, crash)
+		return Sum{}, false, fmt.Errorf("%w on seeds %v, but %w: %s", ErrWorker, b.Seeds, ErrUnrepeatable, crash)
 	}
 	return sum, true, err
 }
