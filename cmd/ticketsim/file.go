@@ -23,12 +23,12 @@ func readFile(name string, limit int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, limit))
 }
 
-// walkFiles calls visit for every file under the directory root, in lexical order, and stops at the first error.
+// walkFiles calls visit for the directory root and everything under it, in lexical order, and stops at the first error.
 //
 // Unlike [filepath.WalkDir], it follows symbolic links. It enters each directory only once, which also breaks cycles. A
 // broken link is an error, because its target may have held files that the caller needs. It skips hidden entries,
 // such as a volume's snapshots, and lost+found.
-func walkFiles(root string, visit func(file string) error) error {
+func walkFiles(root string, visit func(name string, isDir bool) error) error {
 	var entered []fs.FileInfo
 	var walk func(name string) error
 	walk = func(name string) error {
@@ -40,7 +40,7 @@ func walkFiles(root string, visit func(file string) error) error {
 			}
 			return err
 		case !info.IsDir() && name != root:
-			return visit(name)
+			return visit(name, false)
 		case slices.ContainsFunc(entered, func(dir fs.FileInfo) bool { return os.SameFile(dir, info) }):
 			return nil
 		}
@@ -50,19 +50,19 @@ func walkFiles(root string, visit func(file string) error) error {
 		if err != nil {
 			return err
 		}
+		err = visit(name, true)
 		for _, entry := range entries {
-			if strings.HasPrefix(entry.Name(), ".") || entry.Name() == "lost+found" {
-				continue
-			}
-			next := walk
-			if entry.Type().IsRegular() { // A running sweep can remove an old result file before os.Stat sees it.
-				next = visit
-			}
-			if err := next(filepath.Join(name, entry.Name())); err != nil {
+			switch path := filepath.Join(name, entry.Name()); {
+			case err != nil:
 				return err
+			case strings.HasPrefix(entry.Name(), "."), entry.Name() == "lost+found":
+			case entry.Type().IsRegular(): // A running sweep can remove an old result file before os.Stat sees it.
+				err = visit(path, false)
+			default:
+				err = walk(path)
 			}
 		}
-		return nil
+		return err
 	}
 	return walk(root)
 }

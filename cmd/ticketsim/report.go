@@ -158,28 +158,27 @@ type foundResults struct {
 // several paths lead to it.
 func findResults(roots []string) (found foundResults, err error) {
 	var seen []string
-	isNew := func(dir string) bool {
-		isSeen := slices.ContainsFunc(seen, func(other string) bool { return other == dir || sameFile(other, dir) })
+	isNew := func(name string) bool {
+		isSeen := slices.ContainsFunc(seen, func(other string) bool { return sameFile(other, name) })
 		if !isSeen {
-			seen = append(seen, dir)
+			seen = append(seen, name)
 		}
 		return !isSeen
 	}
 
 	for _, root := range roots {
 		hasResults := false
-		err := walkFiles(root, func(file string) error {
-			dir := filepath.Dir(file)
+		err := walkFiles(root, func(name string, isDir bool) error {
 			switch {
-			case sweep.IsResultFile(file):
+			case isDir && sweep.HasResults(name):
 				hasResults = true
-				if isNew(dir) {
-					found.sweeps = append(found.sweeps, filepath.Dir(dir))
+				if isNew(name) {
+					found.sweeps = append(found.sweeps, filepath.Clean(name))
 				}
-			case filepath.Base(file) == report.StepFile:
+			case filepath.Base(name) == report.StepFile:
 				hasResults = true
-				if isNew(dir) {
-					step, err := report.ReadStep(dir)
+				if isNew(name) {
+					step, err := report.ReadStep(filepath.Dir(name))
 					found.steps = append(found.steps, step)
 					return err
 				}

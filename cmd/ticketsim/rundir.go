@@ -20,8 +20,8 @@ func (c *runCmd) runDirectory(t *tool) error {
 		return err
 	}
 	var files []string
-	err = walkFiles(c.Target, func(file string) error {
-		if filepath.Ext(file) == ".replay" {
+	err = walkFiles(c.Target, func(file string, isDir bool) error {
+		if !isDir && filepath.Ext(file) == ".replay" {
 			files = append(files, file)
 		}
 		return nil

@@ -39,7 +39,7 @@ type savedFile struct {
 // Replay runs every replay file in the directory and saves the outcomes in the Result. Any other failure that turns up
 // along the way gets its own finding and replay file. If ctx is done, Replay skips the remaining files.
 func (s *Store) Replay(ctx context.Context) error {
-	entries, err := os.ReadDir(s.result.Dir)
+	entries, err := os.ReadDir(s.path("."))
 	if err != nil {
 		return err
 	}

@@ -85,9 +85,10 @@ func (r *Result) Range() Range {
 
 var resultName = regexp.MustCompile(`^[1-9]\d{0,8}\.json$`)
 
-// IsResultFile reports whether path has the form DIR/sweeps/N.json.
-func IsResultFile(path string) bool {
-	return resultName.MatchString(filepath.Base(path)) && filepath.Base(filepath.Dir(path)) == resultsDir
+// HasResults reports whether dir contains a result file.
+func HasResults(dir string) bool {
+	numbers, _ := ResultNumbers(dir)
+	return len(numbers) > 0
 }
 
 // ResultNumbers returns the numbers of dir's result files in ascending order. The last is the latest sweep.
