@@ -13,6 +13,7 @@ root=$(dirname "$0")/..
 started=$(date -u +%Y-%m-%dT%H:%M:%SZ)
 night=${NIGHT:-$started}
 shard=${JOB_COMPLETION_INDEX:+-$JOB_COMPLETION_INDEX} # a suffix for the files of a sharded run
+prefix=''    # starts the name of every step's directory
 ticketsim='' # where to keep the executable; by default, it is temporary
 refusal=''   # describes a bad setting; main prints it and exits, but only after marking the steps
 report_flags=()
@@ -51,7 +52,7 @@ save() {
 
 # record runs a step and saves its outcome in the format of report.Step.
 record() {
-  local keep=$out/steps/$1$shard began=$SECONDS PATH=$PATH
+  local keep=$out/steps/$prefix$1$shard began=$SECONDS PATH=$PATH
   "step_$1" > >(save "$keep/stdout") 2> >(save "$keep/stderr" >&2) || fail 2
   [ -z "$stopped" ] || fail 143
   check_marks "$1"
@@ -72,7 +73,7 @@ mark() {
   rm -f "$out"/{summary.md,junit.xml,report.html,findings.json} || return
   for step; do
     [ "$step" != report ] && declare -F "step_$step" >/dev/null || continue
-    dir=$out/steps/$step$shard
+    dir=$out/steps/$prefix$step$shard
     mkdir -p "$dir" && : >"$dir/exit-status" && find "$dir/" -mindepth 1 ! -name exit-status -delete &&
       echo "$night" >"$dir/night" && echo "$started" >"$dir/began" || return
   done
@@ -82,7 +83,7 @@ mark() {
 check_marks() {
   local step dir
   for step; do
-    dir=$out/steps/$step$shard
+    dir=$out/steps/$prefix$step$shard
     [ "$step" != report ] && [ "$(cat "$dir/night" 2>/dev/null)" != "$night" ] || continue
     echo "$0: $dir was removed during the run, or another run took it over" >&2
     [ -d "$dir" ] || mark "$step"

@@ -98,7 +98,7 @@ func TestReportCoversOnlyCurrentClient(t *testing.T) {
 	requireStatus(t, 1, nightly(repo, "2s", "sweep", "report"))
 
 	printed := requireStatus(t, 0, nightly(repo, "2s"), "CLIENT=./sim/example", "NIGHT=2")
-	require.Contains(t, printed, "other nights: findings/full-shard-0, findings/shard-0.")
+	require.Contains(t, printed, "other nights: findings/full-shard-0, findings/shard-0, findings/steps/sweep.")
 	require.Regexp(t, `(?m)^starting seed \d+, build \w{16}, go1\.\d+`, printed)
 	requireStatus(t, 0, nightly(repo, "2s", "report"), "CLIENT=./sim/example", "NIGHT=2")
 
@@ -237,6 +237,17 @@ func TestOverlappingRunDoesNotPass(t *testing.T) {
 	repo, env := stubTool(t, `case $1 in explore) exit 1 ;; run) echo other >"$OUT/steps/explore/night" ;; esac`)
 	c := nightly(repo, "1s", "explore", "regressions", "report")
 	require.Contains(t, requireStatus(t, 2, c, append(env, "REGRESSIONS=seeds")...), "another run took it over")
+}
+
+func TestClientsOfOneNightKeepTheirSteps(t *testing.T) {
+	repo, env := stubTool(t, "")
+	out := t.TempDir()
+	for _, driver := range []string{"a", "b"} {
+		requireStatus(t, 0, nightly(repo, "1s", "sweep"), append(env, "OUT="+out, "NIGHT=1", "DRIVER="+driver)...)
+	}
+	steps, err := os.ReadDir(filepath.Join(out, "steps"))
+	require.NoError(t, err)
+	require.Len(t, steps, 2)
 }
 
 func TestDroppedStepDoesNotReportAnEarlierNight(t *testing.T) {
