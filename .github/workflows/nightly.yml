@@ -4,7 +4,8 @@
 #   gh run download RUN -n report -D findings
 #
 # Each shard keeps its directory in a cache, and starts by replaying its earlier findings. If the cache is evicted or
-# the shard is removed from the matrix, those findings are lost, so commit any replay file you want to keep.
+# the shard is removed from the matrix, those findings are lost, so commit any replay file you want to keep. To
+# discard a shard's findings, delete all of its caches.
 name: nightly
 on:
   schedule:
@@ -55,6 +56,7 @@ jobs:
         if: always()
         with:
           name: results-${{ strategy.job-index }}
+          if-no-files-found: error
           path: findings
           retention-days: 30
           overwrite: true # a rerun replaces the artifact

@@ -39,6 +39,7 @@ jobs:
         if: always()
         with:
           name: results-${{ strategy.job-index }}
+          if-no-files-found: error
           path: selftest
           retention-days: 30
           overwrite: true # a rerun replaces the artifact
