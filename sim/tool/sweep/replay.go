@@ -87,6 +87,8 @@ type Recording struct {
 //
 // If f records a passing run, it is fuzzed only when the replay diverges. In that case, the test fails if a fuzzed run
 // violates any property.
+//
+// Known violations fail neither the recorded run nor the fuzzed runs, even if f records one of them; see [Accepted].
 func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 	_, err := s.runner.Spec(f.Spec)
 	if !s.CanRun(f.Spec) {
