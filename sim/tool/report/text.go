@@ -121,9 +121,11 @@ func details(f *sweep.Finding) string {
 		return fileText(f) + "\n"
 	}
 	text := Describe(&f.Example) + logText(&f.Example)
-	if f.Runs == 0 && f.Note != "" {
-		return text + trace.Wrap("    "+fileText(f), 8)
-	} else if f.Runs == 0 {
+	if f.Runs == 0 {
+		text += "    its ID is " + f.ID + "\n" // The summary lists only the IDs that seeds hit.
+		if f.Note != "" {
+			text += trace.Wrap("    "+fileText(f), 8)
+		}
 		return text
 	}
 	runs := "    runs by scenario: " + runsByScenario(f)
