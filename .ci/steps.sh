@@ -60,9 +60,14 @@ record() {
   echo "-- $1: status ${status:-0}, $((SECONDS - began)) s" >&2
 }
 
-# Fails unless every word in JOBS is "success". A workflow sets JOBS to the results of its earlier jobs, because a job
-# that failed may have uploaded nothing.
-step_jobs() { echo "the jobs ended with: ${JOBS:-}" && [[ ${JOBS:-} =~ ^(success ?)+$ ]] || fail 3; }
+# Fails unless every word in JOBS is "success" and another step of this run is present. A workflow sets JOBS to the
+# results of its earlier jobs, because a job that failed may have uploaded nothing.
+step_jobs() {
+  local marked
+  marked=$(grep -lxF -- "$night" "$out"/steps/*/night | wc -l)
+  echo "the jobs ended with: ${JOBS:-}; steps found: $((marked - 1))"
+  [[ ${JOBS:-} =~ ^(success ?)+$ ]] && ((marked > 1)) || fail 3
+}
 
 step_report() { run "$ticketsim" report "$out" ${report_flags[@]+"${report_flags[@]}"}; }
 

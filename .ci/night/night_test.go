@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -180,6 +181,10 @@ func TestReportAfterFailedStart(t *testing.T) {
 		})
 	}
 
+	requireStatus(t, 3, nightly(repo, "1s", "jobs", "report"), path, "OUT="+t.TempDir(), "JOBS=success")
+	require.NoError(t, os.CopyFS(yesterday, fstest.MapFS{
+		"steps/sweep/night": {Data: []byte("1\n")}, "steps/sweep/exit-status": {Data: []byte("0\n")},
+	}))
 	for jobs, want := range map[string]int{"success success": 0, "success cancelled": 3, "failure success": 3, "": 3} {
 		requireStatus(t, want, nightly(repo, "1s", "jobs", "report"), path, "OUT="+yesterday, "NIGHT=1", "JOBS="+jobs)
 	}
