@@ -107,6 +107,16 @@ func TestTooFrequentNeedsTenRunsAndThreeTimesTheRate(t *testing.T) {
 	require.True(t, tooFrequent("match=1%", 10))
 }
 
+func TestOneShardCannotAcceptAViolationForAnother(t *testing.T) {
+	for _, shards := range [][]bool{{true, false}, {false, true}} {
+		var sum Sum
+		for _, accepted := range shards {
+			sum.Add(&Sum{Violations: map[string]Occurrences{"match": {Runs: 10, Accepted: accepted}}})
+		}
+		require.Equal(t, []string{"match"}, sum.NewViolations())
+	}
+}
+
 func TestNondeterminismBehindAViolationIsNotAccepted(t *testing.T) {
 	token := uint64(1 << 40)
 	randomTokens := slow(func(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
