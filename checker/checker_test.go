@@ -128,7 +128,7 @@ func TestEvidenceShowsRelease(t *testing.T) {
 		acquire c2 k 5@2 6@3 wait 0 granted 2 lease 10
 		release c1 k 7@5 8@5 token 1 `
 	for release, want := range map[string]string{
-		"tries 1 indeterminate": `^line 3: .*\nline 2: .*\nline 4: .*\ntoken 1 held .* because of its release$`,
+		"tries 1 indeterminate": `^line 3: .*\nline 2: .*\nline 4: .*\ntoken 1 held .*: its indeterminate release `,
 		"tries 0 not-sent":      `^line 3: .*\nline 2: .*\ntoken 1 held .* nothing released it earlier$`,
 	} {
 		s := testCase{text: grants + release + "\nacquire c3 k 9@20 10@20 wait 0 busy"}

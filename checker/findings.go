@@ -155,8 +155,17 @@ func (a *analysis) explainEnd(g *grant, quoted opIndex) (lines []string) {
 		lines = append(lines, a.explainStart(g)...)
 	}
 
-	reason := ", because of its release"
-	if endedBy == g.acquire {
+	var reason string
+	switch by := &a.whole.Ops[endedBy]; {
+	case by.Outcome == model.NotFound && by.Attempts > 1:
+		reason = ": the first attempt of its release may have freed it then, which would explain the not-found"
+	case by.Kind == model.Release && by.Outcome == model.Indeterminate:
+		reason = ": its indeterminate release may have freed it then"
+	case by.Kind == model.Release:
+		reason = ", because of its release"
+	case g.end == g.start.Later(g.maybeReleasedAt):
+		reason = ": the client may have released this late grant then"
+	default:
 		reason = ": " + a.explainExpiry(g)
 		if g.unrequested == none {
 			reason += ", and nothing released it earlier"

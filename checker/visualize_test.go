@@ -33,7 +33,40 @@ func TestVisualizeUnrequestedRelease(t *testing.T) {
 	for _, text := range []string{"line 2: ", "line 3: ", "line 4: ", "client 1 sent an unrequested release"} {
 		require.Contains(t, head, text)
 	}
-	require.Contains(t, chart, "client 1: unrequested release #7")
+	require.Contains(t, chart, "client 1: release #7 for no caller → released (does not count: ")
+}
+
+// The chart shows what each caller was told, like the text above it, and counts only recorded operations.
+func TestChartShowsRecordedOutcomes(t *testing.T) {
+	h := &model.History{Keys: []string{"k"}, Taints: []model.Taint{{Token: 9}}}
+	for i, op := range []model.Op{
+		{Kind: model.Acquire, Outcome: model.Granted, Token: 7, Lease: 1000},
+		{Kind: model.Acquire, Outcome: model.Granted, Token: 8, Lease: 1000},
+		{Kind: model.Release, Outcome: model.NotFound, Token: 7, Attempts: 2},
+		{Kind: model.Acquire, Outcome: model.Granted, Token: 9, Lease: 1000},
+		{Kind: model.Acquire, Outcome: model.Indeterminate, Token: 10, Lease: 1000},
+	} {
+		at := int64(2*i + 1)
+		op.Call, op.Return = model.Stamp{Seq: at, At: at}, model.Stamp{Seq: at + 1, At: at + 1}
+		h.Ops = append(h.Ops, op)
+	}
+
+	head, chart, _ := strings.Cut(visualize(t, h), "<iframe")
+	require.Contains(t, head, "it returns not-found")
+	require.Contains(t, head, "the first attempt of its release may have freed it")
+	require.Contains(t, head, " of its 5 operations")
+	require.Contains(t, chart, "first attempt of release #7 (implied")
+	require.Contains(t, chart, "release #7 → not-found after 2 attempts")
+
+	h.Ops[0].Lease, h.Header.DriftPPM = 1, 1_000_000 // Without a violation, the chart shows every operation.
+	_, chart, _ = strings.Cut(visualize(t, h), "<iframe")
+	for _, label := range []string{
+		"acquire → granted #9 (counts as indeterminate: the reply may be forged)",
+		"acquire → indeterminate (counts as granted #10: the grant arrived late)",
+		"release of the late grant #10 (implied",
+	} {
+		require.Contains(t, chart, label)
+	}
 }
 
 func TestVisualizeAnyHistory(t *testing.T) {

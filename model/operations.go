@@ -91,15 +91,19 @@ func (h *History) tainted() map[Taint]bool {
 // unansweredRelease returns a release of op's token that never returns.
 func unansweredRelease(op *Op, call Stamp) *Op {
 	return &Op{
-		Kind:    Release,
-		Outcome: Indeterminate,
-		Client:  op.Client,
-		Key:     op.Key,
-		Token:   op.Token,
-		Call:    call,
-		Return:  Never,
+		Kind:     Release,
+		Outcome:  Indeterminate,
+		Client:   op.Client,
+		Key:      op.Key,
+		Token:    op.Token,
+		Call:     call,
+		Return:   Never,
+		Attempts: op.Attempts,
 	}
 }
+
+// IsImplied reports whether op is a release that [History.Outcomes] added to the recorded operations.
+func (op *Op) IsImplied() bool { return op.Return == Never }
 
 func partitionByKey(history []porcupine.Operation) [][]porcupine.Operation {
 	var partitions [][]porcupine.Operation
@@ -115,15 +119,37 @@ func partitionByKey(history []porcupine.Operation) [][]porcupine.Operation {
 	return partitions
 }
 
+// describeOperation labels an operation in Porcupine's visualization. It gives the recorded outcome, and adds the
+// outcome that the model checks if the two differ; see [History.Outcomes].
 func describeOperation(input, output any) string {
-	switch op := input.(*Op); {
-	case op.Token == 0:
-		return fmt.Sprintf("%v → %v", op.Kind, output)
+	op := input.(*Op)
+	var text string
+	switch {
+	case op.IsImplied() && op.Attempts > 1:
+		return fmt.Sprintf("first attempt of release #%d (implied: it may have freed the lock)", op.Token)
+	case op.IsImplied():
+		return fmt.Sprintf("release of the late grant #%d (implied: it may have freed the lock)", op.Token)
+	case op.Token == 0 || op.Kind == Acquire && op.Outcome == Indeterminate:
+		text = fmt.Sprintf("%v → %v", op.Kind, op.Outcome)
 	case op.Kind == Acquire:
-		return fmt.Sprintf("%v → %v #%d", op.Kind, output, op.Token)
-	case op.Lane && output == NotSent && op.Outcome != NotSent:
-		return fmt.Sprintf("unrequested release #%d (does not count)", op.Token)
+		text = fmt.Sprintf("%v → %v #%d", op.Kind, op.Outcome, op.Token)
+	case op.Lane:
+		text = fmt.Sprintf("release #%d for no caller → %v", op.Token, op.Outcome)
 	default:
-		return fmt.Sprintf("%v #%d → %v", op.Kind, op.Token, output)
+		text = fmt.Sprintf("%v #%d → %v", op.Kind, op.Token, op.Outcome)
 	}
+
+	switch {
+	case output == op.Outcome && op.Outcome == NotFound && op.Attempts > 1:
+		return fmt.Sprintf("%s after %d attempts", text, op.Attempts)
+	case output == op.Outcome:
+		return text
+	case output == Granted:
+		return fmt.Sprintf("%s (counts as granted #%d: the grant arrived late)", text, op.Token)
+	case output == NotSent:
+		return text + " (does not count: a caller relied on the lock)"
+	case op.Lane:
+		return text + " (counts as indeterminate: its grant is forged or not recorded)"
+	}
+	return text + " (counts as indeterminate: the reply may be forged)"
 }
