@@ -56,7 +56,8 @@ type Spec struct {
 	//	drop=0.2   enable in every run at this rate, from 0 to 1
 	//	drop       enable in every run at a rate chosen by the seed
 	//	drop=0     never inject, although another fault can still have the same effect
-	//	others=0   inject only the listed faults and their prerequisites; also disables the checker self-test
+	//	others=0   inject only the listed faults and their prerequisites; the mix then runs "swarm" in place of the
+	//	           faulty-server scenarios whose faults are not listed
 	Faults string `json:"faults,omitempty"`
 
 	// Calls and FaultBudget, if nonzero, resize a model-checking scope (see package explore). Calls (1 to 4) is the

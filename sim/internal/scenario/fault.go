@@ -89,7 +89,8 @@ func dropUnsupportedFaults(p *builder, a *adapter.Adapter) {
 }
 
 // CheckFaults returns an error if s enables a fault that the client does not support, or a fault that is reserved for a
-// different scenario. A fault group may be enabled as long as the client supports at least one of its faults.
+// different scenario. A fault group may be enabled as long as the client supports at least one of its faults. It is
+// also an error to name a faulty-server scenario and turn its fault off.
 func CheckFaults(s spec.Spec, a *adapter.Adapter) error {
 	given, err := spec.ParseRates(s.Faults)
 	if err != nil || s.Faults == "" {
@@ -105,6 +106,9 @@ func CheckFaults(s spec.Spec, a *adapter.Adapter) error {
 		}
 	}
 	selected, isSingle := Find(s.Scenario)
+	if isSingle && selected.isTurnedOff(given) {
+		return fmt.Errorf("the scenario %s needs the fault %v, which is turned off", s.Scenario, selected.Breaks)
+	}
 	for f := range fault.All {
 		switch {
 		case given.ByFault[f] == 0:
