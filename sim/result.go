@@ -22,6 +22,10 @@ type Result struct {
 	Spec            // the run's settings, with the mix resolved to a specific scenario
 	Verdict Verdict `json:"verdict"`
 
+	// ShrunkFrom is set only by package replay, for a run that the shrinker moved to another scenario. Seed then does
+	// not identify this run, but the original one, whose scenario was ShrunkFrom.
+	ShrunkFrom string `json:"shrunk_from_scenario,omitempty"`
+
 	// Property is the ID of the violated property (see package property). If the verdict is Unknown, it identifies the
 	// limit the run reached.
 	Property string `json:"property,omitempty"`

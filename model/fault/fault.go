@@ -195,13 +195,3 @@ func (f Fault) Probe() probe.Probe { return probes[f] }
 
 // A Set is a set of faults. The zero value is empty.
 type Set [Num]bool
-
-// Within reports whether every fault in s is also in other.
-func (s *Set) Within(other *Set) bool {
-	for f, has := range s {
-		if has && !other[f] {
-			return false
-		}
-	}
-	return true
-}

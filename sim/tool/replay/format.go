@@ -101,6 +101,8 @@ func (f *File) parseField(line string) (err error) {
 	switch name {
 	case "seed":
 		f.Seed, err = strconv.ParseUint(value, 10, 64)
+	case "shrunk-from":
+		err = f.parseShrunkFrom(value)
 	case "build":
 		err = f.Build.UnmarshalText([]byte(value))
 	case "verdict":
@@ -119,6 +121,16 @@ func (f *File) parseField(line string) (err error) {
 	if e, ok := errors.AsType[*strconv.NumError](err); ok {
 		return e.Err // A NumError quotes the whole input, which may be huge.
 	}
+	return err
+}
+
+func (f *File) parseShrunkFrom(value string) (err error) {
+	name, seed, _ := strings.Cut(value, " ")
+	if _, ok := scenario.Find(name); !ok {
+		return errors.New("unknown scenario")
+	}
+	f.ShrunkFrom = name
+	f.Seed, err = strconv.ParseUint(seed, 10, 64)
 	return err
 }
 
@@ -161,7 +173,9 @@ func (f *File) Text() []byte {
 	for _, s := range f.Settings() {
 		fmt.Fprintf(&b, "%s %s\n", s.Name, s.Value)
 	}
-	if f.Seeded || !scenario.IsScope(f.Scenario) {
+	if f.ShrunkFrom != "" {
+		fmt.Fprintf(&b, "shrunk-from %s %d\n", f.ShrunkFrom, f.Seed)
+	} else if f.Seeded || !scenario.IsScope(f.Scenario) {
 		fmt.Fprintf(&b, "seed %d\n", f.Seed)
 	}
 	if f.Build != 0 {

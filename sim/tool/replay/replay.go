@@ -18,8 +18,9 @@
 //	zeros 17
 //
 // The header lines correspond to the fields of [File]; only scenario and verdict are required. The verdict line has the
-// form "verdict VERDICT [ID]". If a run is too long to record, its file contains a "seeded" line and no draws. For
-// WebAssembly guests, the header also includes one line per [Preemption]:
+// form "verdict VERDICT [ID]". If the shrinker moved the run to another scenario, "shrunk-from SCENARIO SEED" replaces
+// the seed line. If a run is too long to record, its file contains a "seeded" line and no draws. For WebAssembly
+// guests, the header also includes one line per [Preemption]:
 //
 //	preemption 3 sync sync.__Mutex_.Lock in main.abort 1 2
 package replay
@@ -41,6 +42,9 @@ type File struct {
 	sim.Spec          // the run's settings; Scenario is always a specific scenario, never "mix"
 	Seed     uint64   // the original seed; used for replay only if Seeded is set
 	Build    sim.Hash // the simulator and client build that recorded the run, or 0 if unknown
+
+	// ShrunkFrom is the scenario that Seed ran, if the shrinker has moved the run to another. Otherwise it is empty.
+	ShrunkFrom string
 
 	Verdict  sim.Verdict
 	Property string // ID of the violated property; empty if the run passed
@@ -140,6 +144,7 @@ func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, e
 	}
 	recorded.Comment = f.Comment
 	recorded.Build = f.Build
+	recorded.ShrunkFrom, res.ShrunkFrom = f.ShrunkFrom, f.ShrunkFrom
 
 	if d := src.Divergence(); d != nil {
 		err = d

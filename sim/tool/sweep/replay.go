@@ -327,6 +327,7 @@ func (x *search) record(res sim.Result, source choice.Source) Recording {
 		c.Source = &found
 	}
 	file, _, _ := replay.Record(x.session, seed, c) // Cannot fail: the Spec was already validated.
+	file.ShrunkFrom, res.ShrunkFrom = x.file.ShrunkFrom, x.file.ShrunkFrom
 	return Recording{res, file}
 }
 

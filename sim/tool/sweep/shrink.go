@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ type ShrinkEnd string
 
 // Reasons for shrinking to stop. For all but Minimal, further shrinking might find a simpler run.
 const (
-	Minimal          ShrinkEnd = "minimal"           // no single change to the draws shortens the run
+	Minimal          ShrinkEnd = "minimal"           // the run is short, and the search stopped making progress
 	OutOfBudget      ShrinkEnd = "out of budget"     // see Session.ShrinkEffort
 	Interrupted      ShrinkEnd = "interrupted"       // the context was done
 	CandidateCrashed ShrinkEnd = "candidate crashed" // a candidate run crashed or hung the worker process
@@ -38,9 +39,10 @@ func (e ShrinkEnd) Note(effort int) string {
 	return ""
 }
 
-// Shrink searches for a simpler run that fails the same way as f. It minimizes the number of fault kinds first, then
-// the number of steps. The result is never longer than f and never introduces a new kind of fault. If ctx is done or
-// the step budget runs out, Shrink returns the simplest failing run found so far.
+// Shrink searches for a simpler run that fails the same way as f. A simpler run has fewer steps and fewer kinds of
+// fault. The result is never longer than f. It may have other faults and another scenario (see
+// [replay.File.ShrunkFrom]), but its server never forges a reply or breaks an assumption in a way that f's did not. If
+// ctx is done or the step budget runs out, Shrink returns the simplest failing run found so far.
 //
 // Only reproducible violations of a client property or server assumption can be shrunk. For anything else, including
 // crashes, hangs and seed-only files, Shrink returns f and an error.
@@ -49,17 +51,17 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		return f, "", err
 	}
 
-	best := worker.ShrinkProgress{Draws: f.Draws}
+	candidate := *f
+	var last worker.ShrinkProgress
 	budget := s.budget(s.shrinkSteps()) * int64(max(1, s.ShrinkEffort))
 	if scenario.IsScope(f.Scenario) {
 		// This is a counterexample from the model checker, which already searched for the shortest one.
 		budget /= 10
 	}
 	err = s.runner.Shrink(f, s.Known, budget, func(p worker.ShrinkProgress) bool {
-		if p.Draws != nil { // Draws is nil if the best run has not changed.
-			best.Draws = p.Draws
+		if last = p; p.Best != nil {
+			candidate.Spec, candidate.Draws = scenario.With(f.Spec, p.Best.Scenario), p.Best.Draws
 		}
-		best.Ended, best.Minimal = p.Ended, p.Minimal
 		if s.Progress != nil {
 			s.Progress(uint64(p.Steps), uint64(budget))
 		}
@@ -69,9 +71,12 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		return f, "", err
 	}
 
+	candidate.ShrunkFrom = cmp.Or(f.ShrunkFrom, f.Scenario)
+	if candidate.ShrunkFrom == candidate.Scenario {
+		candidate.ShrunkFrom = ""
+	}
+
 	// Confirm on a new runner: a client that keeps state in a package variable may fail only after other runs.
-	candidate := *f
-	candidate.Draws = best.Draws
 	fresh := s.fresh()
 	defer fresh.Close()
 	short, res, diverged := candidate.Replay(fresh, sim.Config{})
@@ -80,11 +85,11 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 	}
 
 	switch {
-	case best.Minimal:
+	case last.Minimal:
 		return short, Minimal, nil
 	case ctx.Err() != nil:
 		return short, Interrupted, nil
-	case best.Ended:
+	case last.Ended:
 		return short, OutOfBudget, nil
 	}
 	return short, CandidateCrashed, nil

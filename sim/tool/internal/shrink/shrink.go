@@ -1,18 +1,20 @@
 // Package shrink minimizes the recorded draws of a failing simulation.
 //
-// The shrinker generates candidate runs in two ways: it replays an edited recording, or it runs a similar scenario with
-// fresh random draws. Either way, it records the draws that the candidate actually makes. A candidate is valid if it
-// fails, takes no more steps than the original run, and introduces no new kind of fault. The smallest valid candidate
-// so far is called the best run. Runs are compared by the following criteria, in order:
+// The shrinker generates candidate runs in two ways: it runs a scenario with fresh random draws (walk.go), or it
+// replays an edited recording (edit.go). Fresh draws do nearly all of the shortening, because an edit to a long run
+// changes everything after it. Edits then remove whatever the short run does not need.
 //
-//  1. whether they contain Byzantine server faults;
-//  2. the number of fault kinds;
-//  3. the number of steps;
-//  4. the number of nonzero draws;
-//  5. the sum of the drawn values;
-//  6. the number of draws.
+// Either way, the shrinker records the draws that the candidate actually makes. A candidate is valid if it fails, takes
+// no more steps than the original run, and its server misbehaves in no new way. The smallest valid candidate so far is
+// called the best run. Runs are compared by the following criteria, in order:
 //
-// This order is well-founded, so shrinking terminates. The result is a local minimum.
+//  1. whether the server misbehaves;
+//  2. the cost: the number of steps, plus a fixed number for each kind of fault;
+//  3. the number of nonzero draws;
+//  4. the sum of the drawn values;
+//  5. the number of draws.
+//
+// This order is well-founded, so shrinking terminates.
 package shrink
 
 import (
@@ -24,47 +26,73 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// Run executes one simulation, drawing from src. It must be deterministic. It may abandon a simulation that exceeds
-// stepsMax steps.
-type Run func(src choice.Source, stepsMax int64) Outcome
+// A Recording determines a run.
+type Recording struct {
+	Scenario string
+	Draws    []choice.Draw
+}
+
+// Run executes one simulation of a scenario, drawing from src. It must be deterministic. It may abandon a simulation
+// that exceeds stepsMax steps.
+type Run func(scenario string, src choice.Source, stepsMax int64) Outcome
 
 // An Outcome is the result of a [Run].
 type Outcome struct {
-	Fails  bool
-	Step   int64     // step at which the failure occurred
-	Steps  int64     // total steps; may exceed Step
-	Faults fault.Set // kinds of faults injected
+	Fails    bool      // the run fails in the same way as the original
+	Violates bool      // the run violates any property
+	Step     int64     // step at which the failure occurred
+	Steps    int64     // total steps; may exceed Step
+	Faults   fault.Set // kinds of faults injected
 
 	// Late is set if the run continued past its failure, which was detected only when the final history was checked.
 	Late bool
 }
 
-// within reports whether the run is no longer than the original, fails no later, and introduces no new kind of fault.
+// within reports whether the run is no longer than the original and fails no later.
 func (o *Outcome) within(original *Outcome) bool {
-	return o.Steps <= original.Steps && o.Step <= original.Step && o.Faults.Within(&original.Faults)
+	return o.Steps <= original.Steps && o.Step <= original.Step
 }
 
-// Options limits the effort spent on shrinking.
+// addsMisbehavior reports whether the server misbehaved in a way that it did not in the original run.
+func (o *Outcome) addsMisbehavior(original *Outcome) bool {
+	for f := range fault.All {
+		if o.Faults[f] && !original.Faults[f] && isMisbehavior(f) {
+			return true
+		}
+	}
+	return false
+}
+
+// isMisbehavior reports whether f makes the server send a forged or malformed frame, or break an assumption. A reader
+// who sees such a fault in a report may conclude that the failure cannot happen with a correct server.
+func isMisbehavior(f fault.Fault) bool {
+	return f.In(fault.Byzantine) || f == fault.BadChallenge || f.Row().Breaks != ""
+}
+
+// Options configure a search. Steps is required.
 type Options struct {
-	Steps      int64 // total step budget across all runs; 0 means unlimited
+	Steps      int64 // total step budget across all runs
 	StartSteps int64 // setup cost charged to the budget for each run
+
+	// Scenarios lists the scenarios to try besides the original one.
+	Scenarios []string
 
 	// Confirm, if not nil, is called to verify that a smaller recording really fails before the shrinker accepts it.
 	// Set Confirm if the Run function can report spurious failures, for example because it reuses clients. Confirmation
 	// does not count against the step budget.
-	Confirm func(draws []choice.Draw) bool
+	Confirm func(Recording) bool
 
 	// Progress, if not nil, is called between runs with the number of steps used so far. If a smaller failing recording
 	// was found since the last call, it is passed as the second argument; otherwise that argument is nil. Progress can
 	// return false to stop the search.
-	Progress func(steps int64, improved []choice.Draw) bool
+	Progress func(steps int64, improved *Recording) bool
 }
 
 // Result is the smallest failing run found.
 type Result struct {
-	Draws   []choice.Draw // a recording that replays without divergence
-	Steps   int64
-	Minimal bool // true at a local minimum, false if Options stopped the search early
+	Recording // replays without divergence
+	Steps     int64
+	Minimal   bool // the run is short, and the search stopped making progress
 }
 
 // errPasses reports that the run to be shrunk does not fail.
@@ -73,23 +101,32 @@ var errPasses = errors.New("shrink: the recorded run does not fail")
 // unlimited is a stepsMax that no run reaches.
 const unlimited = math.MaxInt64 / 4
 
-// Shrink minimizes a failing run. It does not modify draws. It returns an error if the run does not fail.
-func Shrink(draws []choice.Draw, run Run, o Options) (Result, error) {
+// Shrink minimizes a failing run. It does not modify the original. It returns an error if the run does not fail.
+func Shrink(original Recording, run Run, o Options) (Result, error) {
 	s := &search{simulate: run, Options: o}
 	s.random.Reset(0)
-	s.replay.Reset(draws)
-	first := s.run(&s.replay, unlimited)
-	if !first.Fails {
+	s.replay.Reset(original.Draws)
+	s.first = s.run(original.Scenario, &s.replay, unlimited)
+	if !s.first.Fails {
 		return Result{}, errPasses
 	}
-	s.first = first
-	s.keep(first)
-	s.original = activeNames(s.draws)
+	s.keep(original.Scenario, s.first)
+	s.original = activeNames(s.best.Draws)
 
-	for before := (size{}); s.best != before && !s.stopped(); s.round() {
-		before = s.best
+	if s.first.Late {
+		s.try(original.Draws) // Drop the part after the failure.
 	}
-	return Result{Draws: s.draws, Steps: s.best.steps, Minimal: !s.stopped()}, nil
+
+	exhausted := false
+	for !s.stopped() {
+		exhausted = s.walk()
+		walked := s.size
+		s.edit()
+		if s.size.compareCost(walked) == 0 { // Another walk would start where the last one gave up.
+			break
+		}
+	}
+	return Result{Recording: s.best, Steps: s.size.steps, Minimal: exhausted && !s.stopped()}, nil
 }
 
 type search struct {
@@ -100,9 +137,8 @@ type search struct {
 	first     Outcome  // outcome of the original run
 	original  []string // activeNames of the original run
 
-	draws []choice.Draw // the smallest failing recording so far
-	best  size          // size of the best run
-	late  bool          // Outcome.Late of the best run
+	best Recording // the smallest failing run so far
+	size size      // size of the best run
 
 	candidate []choice.Draw // scratch space for edits
 	replay    choice.Replay
@@ -110,33 +146,42 @@ type search struct {
 	random    choice.Seeded
 }
 
-// size is the measure that shrinking minimizes. Its fields are compared in order.
+// size is the measure that shrinking minimizes.
 type size struct {
-	byzantine int // 1 if any Byzantine fault was injected
-	kinds     int
-	steps     int64
-	nonzero   int // number of nonzero draws
-	sum       int // sum of the drawn values
-	draws     int
+	misbehavior int // 1 if the server misbehaved
+	kinds       int // number of kinds of fault
+	steps       int64
+	nonzero     int // number of nonzero draws
+	sum         int // sum of the drawn values
+	draws       int
 }
 
-func (a size) compareFaults(b size) int {
-	return cmp.Or(cmp.Compare(a.byzantine, b.byzantine), cmp.Compare(a.kinds, b.kinds))
+// stepsPerKind is the number of extra steps that we accept to remove one kind of fault.
+const stepsPerKind = 20
+
+func (a size) cost() int64 { return a.steps + stepsPerKind*int64(a.kinds) }
+
+func (a size) compareCost(b size) int {
+	return cmp.Or(cmp.Compare(a.misbehavior, b.misbehavior), cmp.Compare(a.cost(), b.cost()))
+}
+
+func (a size) hasNoMoreFaults(b size) bool {
+	return a.misbehavior <= b.misbehavior && a.kinds <= b.kinds
 }
 
 func (a size) less(b size) bool {
-	return cmp.Or(a.compareFaults(b), cmp.Compare(a.steps, b.steps), cmp.Compare(a.nonzero, b.nonzero),
-		cmp.Compare(a.sum, b.sum), cmp.Compare(a.draws, b.draws)) < 0
+	return cmp.Or(a.compareCost(b), cmp.Compare(a.nonzero, b.nonzero), cmp.Compare(a.sum, b.sum),
+		cmp.Compare(a.draws, b.draws)) < 0
 }
 
 func sizeOf(o Outcome, draws []choice.Draw) size {
 	s := size{steps: o.Steps, draws: len(draws)}
-	for f, injected := range o.Faults {
-		if injected {
+	for f := range fault.All {
+		if o.Faults[f] {
 			s.kinds++
 		}
-		if injected && fault.Fault(f).In(fault.Byzantine) {
-			s.byzantine = 1
+		if o.Faults[f] && isMisbehavior(f) {
+			s.misbehavior = 1
 		}
 	}
 	for _, d := range draws {
@@ -147,64 +192,58 @@ func sizeOf(o Outcome, draws []choice.Draw) size {
 }
 
 // stopped reports whether the budget is spent or the caller asked to stop.
-func (s *search) stopped() bool { return s.cancelled || s.Steps > 0 && s.steps >= s.Steps }
+func (s *search) stopped() bool { return s.cancelled || s.steps >= s.Steps }
 
-// try replays an edited recording and reports whether it became the new best.
-func (s *search) try(draws []choice.Draw) bool {
-	before := s.best
-	s.steps += int64(len(draws) / 64) // Charge for copying the recording, even if the run ends immediately.
-	s.replay.Reset(draws)
-	s.consider(&s.replay, s.best.steps)
-	return s.best != before
-}
-
-// consider runs one simulation and keeps its recording if it is the smallest failing run so far.
-//
-// It reports whether the run is a good starting point for further attempts, even if it was not kept. A failing run
-// qualifies if its faults are at least as simple as those in the best run (see size.compareFaults).
-func (s *search) consider(src choice.Source, stepsMax int64) bool {
+// consider runs one simulation and keeps its recording if it is the smallest failing run so far. It returns the run's
+// outcome, or the zero Outcome if the search cannot use the run. The run's draws remain in s.record.
+func (s *search) consider(scenario string, src choice.Source, stepsMax int64) Outcome {
 	if s.stopped() {
-		return false
+		return Outcome{}
 	}
-	stepsMax = min(stepsMax, s.first.Steps)
-	o := s.run(src, stepsMax)
-	if o.Fails && o.Steps > stepsMax && o.Late { // Rerun with only these draws, which lets the workload finish.
-		s.candidate = append(s.candidate[:0], s.record.Draws...)
-		s.replay.Reset(s.candidate)
-		o = s.run(&s.replay, unlimited)
+	o := s.run(scenario, src, stepsMax)
+	if o.Fails && o.Late && sizeOf(Outcome{Steps: o.Step, Faults: o.Faults}, nil).compareCost(s.size) <= 0 {
+		// The run could be the best if it ended with its failure. Cut it short there to drop the later draws, and then
+		// let it finish: a replay returns 0 for the missing draws, which ends the workload quickly.
+		s.rerun(scenario, o.Step)
+		o = s.rerun(scenario, unlimited)
 	}
-	if !o.Fails || !o.within(&s.first) || s.record.Overflow {
-		return false
+	if o.addsMisbehavior(&s.first) || s.record.Overflow {
+		return Outcome{}
 	}
 
-	found := sizeOf(o, s.record.Draws)
-	if found.less(s.best) {
-		if s.Confirm != nil && !s.Confirm(s.record.Draws) {
-			return false
+	if o.Fails && o.within(&s.first) && sizeOf(o, s.record.Draws).less(s.size) {
+		if s.Confirm != nil && !s.Confirm(Recording{scenario, s.record.Draws}) {
+			return Outcome{}
 		}
-		s.keep(o)
+		s.keep(scenario, o)
 	}
-	return found.compareFaults(s.best) <= 0
+	return o
 }
 
 // run executes and records one simulation.
-func (s *search) run(src choice.Source, stepsMax int64) Outcome {
+func (s *search) run(scenario string, src choice.Source, stepsMax int64) Outcome {
 	s.record.Reset(src)
-	o := s.simulate(&s.record, stepsMax)
+	o := s.simulate(scenario, &s.record, stepsMax)
 	s.steps += s.StartSteps + o.Steps
 	s.report(nil)
 	return o
 }
 
-// keep saves the latest run as the new best.
-func (s *search) keep(o Outcome) {
-	s.draws = append(s.draws[:0], s.record.Draws...)
-	s.best = sizeOf(o, s.draws)
-	s.late = o.Late
-	s.report(s.draws)
+// rerun replays the latest run's draws.
+func (s *search) rerun(scenario string, stepsMax int64) Outcome {
+	s.candidate = append(s.candidate[:0], s.record.Draws...)
+	s.replay.Reset(s.candidate)
+	return s.run(scenario, &s.replay, stepsMax)
 }
 
-func (s *search) report(improved []choice.Draw) {
+// keep saves the latest run as the new best.
+func (s *search) keep(scenario string, o Outcome) {
+	s.best = Recording{scenario, append(s.best.Draws[:0], s.record.Draws...)}
+	s.size = sizeOf(o, s.best.Draws)
+	s.report(&s.best)
+}
+
+func (s *search) report(improved *Recording) {
 	if s.Progress != nil && !s.cancelled {
 		s.cancelled = !s.Progress(s.steps, improved)
 	}

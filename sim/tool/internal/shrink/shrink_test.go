@@ -1,6 +1,7 @@
 package shrink_test
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
@@ -37,8 +38,18 @@ func toy(src choice.Source, stepsMax int64) shrink.Outcome {
 	return shrink.Outcome{Steps: steps}
 }
 
+// A simulation is a [shrink.Run] with only one scenario.
+type simulation func(src choice.Source, stepsMax int64) shrink.Outcome
+
+// shrinkToy shrinks a run of a simulation, with an ample budget unless o sets one.
+func shrinkToy(draws []choice.Draw, simulate simulation, o shrink.Options) (shrink.Result, error) {
+	o.Steps = cmp.Or(o.Steps, 100_000_000)
+	run := func(_ string, src choice.Source, stepsMax int64) shrink.Outcome { return simulate(src, stepsMax) }
+	return shrink.Shrink(shrink.Recording{Draws: draws}, run, o)
+}
+
 // record runs one seed, and returns its draws and its outcome.
-func record(run func(choice.Source, int64) shrink.Outcome, seed uint64) ([]choice.Draw, shrink.Outcome) {
+func record(run simulation, seed uint64) ([]choice.Draw, shrink.Outcome) {
 	var src choice.Seeded
 	src.Reset(seed)
 	r := choice.Recorder{Source: &src}
@@ -58,17 +69,13 @@ func failingToy(t *testing.T, sample uint64) (draws []choice.Draw) {
 }
 
 func TestShrinkFindsTheShortest(t *testing.T) {
-	want := []choice.Draw{
-		{Name: "scenario.size", N: 2, Value: 0},
-		{Name: "toy.step", N: 4, Value: 3}, {Name: "toy.fault", N: 2, Value: 1}, {Name: "toy.level", N: 6, Value: 3},
-		{Name: "toy.step", N: 4, Value: 3}, {Name: "toy.fault", N: 2, Value: 1}, {Name: "toy.level", N: 6, Value: 3},
-	}
 	for sample := range uint64(50) {
 		draws := failingToy(t, sample)
 		before := append([]choice.Draw(nil), draws...)
-		got, err := shrink.Shrink(draws, toy, shrink.Options{})
+		got, err := shrinkToy(draws, toy, shrink.Options{})
 		require.NoError(t, err)
-		require.Equal(t, want, got.Draws, "sample %d", sample)
+		require.Len(t, got.Draws, 7, "sample %d: the size, and three draws for each severe fault", sample)
+		require.Zero(t, got.Draws[0].Value)
 		require.Equal(t, int64(2), got.Steps)
 		require.True(t, got.Minimal)
 		require.Equal(t, before, draws, "the input must not be modified")
@@ -78,7 +85,7 @@ func TestShrinkFindsTheShortest(t *testing.T) {
 // The result replays without divergence, even if the search was stopped early.
 func TestResultReplaysExactly(t *testing.T) {
 	for runs := 1; runs < 60; runs++ {
-		got, err := shrink.Shrink(failingToy(t, 0), toy, shrink.Options{Steps: int64(runs)})
+		got, err := shrinkToy(failingToy(t, 0), toy, shrink.Options{Steps: int64(runs)})
 		require.NoError(t, err)
 		var r choice.Replay
 		r.Reset(got.Draws)
@@ -89,9 +96,9 @@ func TestResultReplaysExactly(t *testing.T) {
 }
 
 func TestShrinkIsDeterministic(t *testing.T) {
-	a, err := shrink.Shrink(failingToy(t, 0), toy, shrink.Options{})
+	a, err := shrinkToy(failingToy(t, 0), toy, shrink.Options{})
 	require.NoError(t, err)
-	b, err := shrink.Shrink(failingToy(t, 0), toy, shrink.Options{})
+	b, err := shrinkToy(failingToy(t, 0), toy, shrink.Options{})
 	require.NoError(t, err)
 	require.Equal(t, a, b)
 }
@@ -99,7 +106,7 @@ func TestShrinkIsDeterministic(t *testing.T) {
 func TestBoundsEndTheSearch(t *testing.T) {
 	draws := failingToy(t, 0)
 	total := int64(0)
-	got, err := shrink.Shrink(draws, func(src choice.Source, stepsMax int64) shrink.Outcome {
+	got, err := shrinkToy(draws, func(src choice.Source, stepsMax int64) shrink.Outcome {
 		require.Less(t, total, int64(100))
 		o := toy(src, stepsMax)
 		total += o.Steps
@@ -110,17 +117,17 @@ func TestBoundsEndTheSearch(t *testing.T) {
 	require.False(t, got.Minimal)
 
 	polls, runs := 0, 0
-	got, err = shrink.Shrink(draws, func(src choice.Source, stepsMax int64) shrink.Outcome {
+	got, err = shrinkToy(draws, func(src choice.Source, stepsMax int64) shrink.Outcome {
 		runs++
 		return toy(src, stepsMax)
-	}, shrink.Options{Progress: func(int64, []choice.Draw) bool { polls++; return polls < 5 }})
+	}, shrink.Options{Progress: func(int64, *shrink.Recording) bool { polls++; return polls < 5 }})
 	require.NoError(t, err)
 	require.LessOrEqual(t, runs, 5)
 	require.False(t, got.Minimal)
 }
 
 func TestPassingRunIsRejected(t *testing.T) {
-	_, err := shrink.Shrink(nil, toy, shrink.Options{})
+	_, err := shrinkToy(nil, toy, shrink.Options{})
 	require.ErrorContains(t, err, "does not fail")
 }
 
@@ -146,7 +153,7 @@ func TestRestartEscapesLocalMinimum(t *testing.T) {
 		draws, o = record(lottery, seed)
 		return o.Fails && o.Steps == 40
 	})
-	got, err := shrink.Shrink(draws, lottery, shrink.Options{})
+	got, err := shrinkToy(draws, lottery, shrink.Options{})
 	require.NoError(t, err)
 	require.Equal(t, int64(10), got.Steps)
 	require.True(t, got.Minimal)
@@ -172,13 +179,14 @@ func faulty(src choice.Source, stepsMax int64) (o shrink.Outcome) {
 	return o
 }
 
-func TestFewerKindsOfFaultsComeFirst(t *testing.T) {
+// A forged reply would fail the run in its first step, but the result has one only if the original had no other way.
+func TestServerGetsNoWorse(t *testing.T) {
 	hit := func(f fault.Fault, value int) choice.Draw { return choice.Draw{Name: f.String(), N: 2, Value: value} }
 	calm := []choice.Draw{hit(fault.Reset, 0), hit(fault.Stall, 0), hit(fault.ByzantineToken, 0)}
-	for name, forged := range map[string]int{"it adds no kind": 0, "it prefers an honest server": 1} {
+	for name, forged := range map[string]int{"it adds no forgery": 0, "it prefers an honest server": 1} {
 		draws := slices.Repeat(calm, 19) // so that the run has steps to trade for faults
 		draws = append(draws, hit(fault.Reset, 1), hit(fault.Stall, 1), hit(fault.ByzantineToken, forged))
-		best, err := shrink.Shrink(draws, faulty, shrink.Options{})
+		best, err := shrinkToy(draws, faulty, shrink.Options{Scenarios: []string{""}})
 		require.NoError(t, err)
 
 		var r choice.Replay
@@ -188,10 +196,91 @@ func TestFewerKindsOfFaultsComeFirst(t *testing.T) {
 	}
 }
 
+// The original scenario needs 500 steps and the given faults. Each other scenario fails in step 5, with the fault that
+// it is named after.
+func TestOtherScenarioRescuesLongRun(t *testing.T) {
+	rescue := func(original fault.Set, other fault.Fault) shrink.Result {
+		run := func(scenario string, _ choice.Source, stepsMax int64) (o shrink.Outcome) {
+			if scenario == "slow" {
+				return shrink.Outcome{Fails: stepsMax >= 500, Steps: min(stepsMax, 500), Faults: original}
+			}
+			o.Faults[fault.Named(scenario)] = true
+			o.Fails, o.Steps = true, 5
+			return o
+		}
+		o := shrink.Options{Steps: 100_000, Scenarios: []string{other.String()}}
+		best, err := shrink.Shrink(shrink.Recording{Scenario: "slow"}, run, o)
+		require.NoError(t, err)
+		return best
+	}
+
+	best := rescue(fault.Set{}, fault.Reset)
+	require.Equal(t, fault.Reset.String(), best.Scenario)
+	require.EqualValues(t, 5, best.Steps)
+
+	forged := fault.Set{fault.ByzantineToken: true}
+	require.EqualValues(t, 5, rescue(forged, fault.ByzantineToken).Steps)
+	for _, f := range []fault.Fault{fault.Unsolicited, fault.BadChallenge, fault.GrantsLost} {
+		require.Equal(t, "slow", rescue(fault.Set{}, f).Scenario, f)
+		require.Equal(t, "slow", rescue(forged, f).Scenario, f)
+	}
+}
+
+// The original failure is a rare symptom of a bug that needs three settings. Restarts alone would not find it.
+func TestCommonSymptomLeadsToRareOne(t *testing.T) {
+	run := func(scenario string, src choice.Source, stepsMax int64) shrink.Outcome {
+		if scenario == "slow" {
+			return shrink.Outcome{Fails: stepsMax >= 500, Steps: min(stepsMax, 500)}
+		}
+		exposed := true
+		for _, name := range []string{"scenario.a", "scenario.b", "scenario.c"} {
+			exposed = src.Choose(choice.Label{Stream: choice.Scenario, Name: name}, 10) == 0 && exposed
+		}
+		rare := src.Choose(labelStep, 500) == 1
+		return shrink.Outcome{Fails: exposed && rare, Violates: exposed, Steps: 5}
+	}
+	best, err := shrink.Shrink(shrink.Recording{Scenario: "slow"}, run,
+		shrink.Options{Steps: 10_000_000, Scenarios: []string{"other"}})
+	require.NoError(t, err)
+	require.EqualValues(t, 5, best.Steps)
+}
+
+// A late failure goes unnoticed until the run ends, which a random run does only at its step limit. The shrinker must
+// judge such a run by its failing step.
+func TestLateFailureLosesItsTail(t *testing.T) {
+	labelGoOn := choice.Label{Stream: choice.Workload, Name: "toy.go-on", Probability: choice.ProbOne}
+	run := func(scenario string, src choice.Source, stepsMax int64) shrink.Outcome {
+		failsIn := map[string]int64{"slow": 100, "quick": 10}[scenario]
+		o := shrink.Outcome{Step: failsIn, Late: true}
+		for o.Steps < stepsMax && (o.Steps < failsIn || src.Choose(labelGoOn, 2) == 1) {
+			o.Steps++
+		}
+		o.Fails = o.Steps >= failsIn
+		return o
+	}
+	best, err := shrink.Shrink(shrink.Recording{Scenario: "slow"}, run,
+		shrink.Options{Steps: 100_000, Scenarios: []string{"quick"}})
+	require.NoError(t, err)
+	require.EqualValues(t, 10, best.Steps)
+}
+
+func TestSearchStopsWithoutProgress(t *testing.T) {
+	for steps, minimal := range map[int64]bool{5: true, 500: false} {
+		var used int64
+		best, err := shrinkToy(nil, func(_ choice.Source, stepsMax int64) shrink.Outcome {
+			used += min(stepsMax, steps)
+			return shrink.Outcome{Fails: stepsMax >= steps, Steps: min(stepsMax, steps)}
+		}, shrink.Options{Steps: 1_000_000})
+		require.NoError(t, err)
+		require.Less(t, used, int64(510_000))
+		require.Equal(t, minimal, best.Minimal, "only a long result is worth a larger budget")
+	}
+}
+
 // Ten resets would be one kind of fault instead of two, but they take ten steps.
 func TestRunGetsNoLonger(t *testing.T) {
 	hit := func(f fault.Fault) choice.Draw { return choice.Draw{Name: f.String(), N: 2, Value: 1} }
-	best, err := shrink.Shrink([]choice.Draw{hit(fault.Reset), hit(fault.Stall)}, faulty, shrink.Options{})
+	best, err := shrinkToy([]choice.Draw{hit(fault.Reset), hit(fault.Stall)}, faulty, shrink.Options{})
 	require.NoError(t, err)
 	require.EqualValues(t, 1, best.Steps)
 }
@@ -211,7 +300,7 @@ func TestShrinkThinsSwitches(t *testing.T) {
 
 	switched := choice.Draw{Name: labelSwitch.Name, N: 2, Value: 1}
 	draws := slices.Repeat([]choice.Draw{{Name: labelStep.Name, N: 2, Value: 1}, switched}, steps)
-	got, err := shrink.Shrink(draws, run, shrink.Options{Steps: 400 * steps})
+	got, err := shrinkToy(draws, run, shrink.Options{Steps: 400 * steps})
 	require.NoError(t, err)
 	require.Len(t, slices.DeleteFunc(got.Draws, func(d choice.Draw) bool { return d != switched }), 2)
 }

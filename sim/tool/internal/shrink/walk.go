@@ -6,62 +6,129 @@ import (
 	"ticketing/sim/engine/choice"
 )
 
-// longRun is the run length, in steps, beyond which editing a recording effectively produces a new random run.
-const longRun = 200
+const (
+	// readableRun is the run length, in steps, that a reader can easily follow. The walk tries harder above it.
+	readableRun = 60
+	// longRun is the run length, in steps, beyond which editing a recording effectively produces a new random run.
+	longRun = 200
+	// attemptsMax is the number of attempts without progress after which the walk stops shortening a readable run.
+	attemptsMax = 4000
+)
 
-// walk looks for smaller failing runs that cannot be reached by editing the recording. It performs a random walk over
-// scenario settings: each attempt changes the settings slightly and runs a new random simulation.
-//
-// If that simulation fails, the walk keeps the change. Over time, this removes settings that are irrelevant to the
-// failure. We let each simulation take somewhat more steps than the best run, because the best run is usually a lucky
-// outlier.
-//
-// The walk ends after the given number of attempts without progress, or once it uses most of the remaining budget.
-func (s *search) walk(attempts int) {
-	end := int64(unlimited)
-	if s.Steps > 0 {
-		end = s.Steps - (s.Steps-s.steps)/4
-	}
-	current := slices.Clone(s.draws[:s.scenarioLen()])
-	active := activeNames(s.draws)
-
-	var src filtered
-	for left := attempts; left > 0 && s.steps < end && !s.stopped(); left-- {
-		before := s.best
-		src.Reset(s.nextPrefix(current), uint64(s.steps))
-		src.boost = 1 << (2 * s.below(3))
-		src.names = s.nextNames(src.names[:0], active)
-
-		// Choose the candidate's step limit. Removing faults matters more than removing steps, so a candidate with
-		// fewer faults may run longer. If the limit is high, lower it by a random factor: most failures can also occur
-		// in a much shorter run, and short runs are cheaper to try.
-		stepsMax := s.best.steps * 3 / 2
-		if len(src.names) < len(active) && s.best.kinds > 0 {
-			stepsMax = 4*s.best.steps + 50
-		}
-		if stepsMax > longRun {
-			stepsMax = max(longRun, stepsMax>>s.below(6))
-		}
-
-		if s.consider(&src, stepsMax) {
-			current = append(current[:0], s.record.Draws[:choice.ScenarioDraws(s.record.Draws)]...)
-		}
-		if s.best != before {
-			active = activeNames(s.draws)
-			left = attempts
-		}
-	}
+// A position is where a random walk over scenario settings stands: at a run that failed.
+type position struct {
+	scenario string
+	settings []choice.Draw // the run's scenario draws
+	active   []string      // the run's activeNames
 }
 
-// nextPrefix returns the draws that the walk's next run starts with. Usually these are the current scenario settings
-// with a few random changes. Most changes lower a value. A few raise one, because a larger size or timeout may trigger
-// the failure sooner.
-func (s *search) nextPrefix(current []choice.Draw) []choice.Draw {
-	if rest := len(s.draws) - s.scenarioLen(); s.best.steps <= longRun && s.below(4) == 0 {
-		return s.edit()[:s.scenarioLen()+s.below(rest+1)]
+func (p *position) moveTo(run Recording) {
+	p.scenario = run.Scenario
+	p.settings = append(p.settings[:0], run.Draws[:choice.ScenarioDraws(run.Draws)]...)
+	p.active = activeNames(run.Draws)
+}
+
+// A walker is the state of [search.walk].
+type walker struct {
+	near position // the latest run that failed like the original, with no more kinds of fault than the best run
+
+	// far is the latest short run that violated any property. One bug often has several symptoms, and settings that
+	// quickly cause a common symptom are a good place to look for a rare one.
+	far position
+
+	src    filtered
+	branch choice.Branch
+	seeded choice.Seeded
+}
+
+// walk looks for smaller failing runs that cannot be reached by editing the recording. It performs a random walk over
+// scenario settings: each attempt changes the settings slightly and runs a new random simulation. If that simulation
+// fails with no more kinds of fault than the best run, the walk keeps the change. Over time, this removes settings that
+// are irrelevant to the failure.
+//
+// The walk ends after half the budget without progress, and leaves a quarter of the remaining budget for edits. If the
+// best run is readable, the walk also ends after attemptsMax attempts without progress. It reports whether it ended
+// with a readable run for lack of progress.
+func (s *search) walk() (exhausted bool) {
+	end := s.Steps - (s.Steps-s.steps)/4
+	var w walker
+	w.near.moveTo(s.best)
+
+	for since := s.steps; s.steps < end && !s.stopped(); {
+		isReadable := s.size.steps <= readableRun
+		if idle := s.steps - since; idle >= s.Steps/2 || isReadable && idle >= attemptsMax*(s.size.steps+s.StartSteps) {
+			return isReadable
+		}
+
+		before := s.size
+		scenario, stepsMax := s.nextAttempt(&w)
+		o := s.consider(scenario, &w.src, stepsMax)
+		run := Recording{scenario, s.record.Draws}
+		if o.Fails && sizeOf(o, nil).hasNoMoreFaults(s.size) {
+			w.near.moveTo(run)
+		} else if o.Violates && o.Steps <= longRun {
+			w.far.moveTo(run)
+		}
+		if s.size.compareCost(before) != 0 {
+			since = s.steps
+		}
+	}
+	return false
+}
+
+// nextAttempt prepares w.src for the walk's next run, and returns the run's scenario and step limit.
+func (s *search) nextAttempt(w *walker) (scenario string, stepsMax int64) {
+	seed := uint64(s.steps)
+	w.src.boost = 1 << (2 * s.below(3))
+
+	// Allow somewhat more steps than the best run took, because the best run is usually a lucky outlier.
+	stepsMax = s.size.steps * 3 / 2
+
+	// The failure may be very unlikely under any settings like the current ones. So until the best run is readable,
+	// every other attempt is a short run elsewhere, with any faults: near w.far, or in a scenario drawn afresh.
+	if s.size.steps > readableRun && len(s.Scenarios) > 0 && s.below(2) == 0 {
+		w.src.allowsAll = true
+		if w.far.settings != nil && s.below(2) == 0 {
+			w.branch.Reset(s.nextSettings(w.far.settings), seed)
+			w.src.Source = &w.branch
+			return w.far.scenario, min(stepsMax, longRun)
+		}
+		w.seeded.Reset(seed)
+		w.src.Source = &w.seeded
+		return s.Scenarios[s.below(len(s.Scenarios))], min(stepsMax, longRun)
 	}
 
-	s.candidate = append(s.candidate[:0], current...)
+	if rest := len(s.best.Draws) - s.scenarioLen(); s.size.steps <= longRun && s.below(4) == 0 {
+		scenario = s.best.Scenario // Keep the start of the best run, and look for a quicker end.
+		w.branch.Reset(s.scratch()[:s.scenarioLen()+s.below(rest+1)], seed)
+	} else {
+		scenario = w.near.scenario
+		w.branch.Reset(s.nextSettings(w.near.settings), seed)
+	}
+	w.src.Source, w.src.allowsAll = &w.branch, false
+	w.src.names = s.nextNames(w.src.names[:0], w.near.active)
+	if len(w.src.names) < len(w.near.active) { // With fewer kinds of fault, a longer run can cost less.
+		stepsMax = s.size.cost() * 3 / 2
+	}
+
+	// Most failures can also occur in a much shorter run, which is cheaper to try. Each doubling of the limit is
+	// therefore half as likely, and gets about the same share of the budget.
+	limit := int64(longRun)
+	for limit < stepsMax && s.below(2) == 0 {
+		limit *= 2
+	}
+	return scenario, min(stepsMax, limit)
+}
+
+var labelShrink = choice.Label{Stream: choice.Schedule, Name: "shrink"}
+
+// below returns a random integer in [0, n). The sequence is the same in every search.
+func (s *search) below(n int) int { return s.random.Choose(labelShrink, n) }
+
+// nextSettings returns a copy of the given scenario draws with a few random changes. Most changes lower a value. A few
+// raise one, because a larger size or timeout may trigger the failure sooner.
+func (s *search) nextSettings(settings []choice.Draw) []choice.Draw {
+	s.candidate = append(s.candidate[:0], settings...)
 	oneIn := 4 << s.below(5)
 	for i := range s.candidate {
 		// Favor the earliest draws, which set the scenario's sizes and matter most.
@@ -75,7 +142,7 @@ func (s *search) nextPrefix(current []choice.Draw) []choice.Draw {
 }
 
 // nextNames chooses the faults and other random events to enable in the walk's next run and appends them to names. It
-// usually picks a subset of the active events (those that occur in the best run).
+// usually picks a subset of the active events.
 func (s *search) nextNames(names, active []string) []string {
 	switch s.below(8) {
 	case 0, 1, 2:
@@ -105,23 +172,23 @@ func activeNames(draws []choice.Draw) (names []string) {
 	return names
 }
 
-// filtered is a [choice.Branch] that allows only selected faults and other random events to occur. The names field
-// lists the allowed events, and their probabilities are multiplied by the boost factor.
+// filtered is a [choice.Source] that allows only selected faults and other random events to occur.
 type filtered struct {
-	choice.Branch
-	names []string
-	boost int
+	choice.Source
+	names     []string // the allowed events
+	allowsAll bool     // ignore names
+	boost     int      // multiplies the probability of each allowed event
 }
 
 // Choose implements [choice.Source].
 func (f *filtered) Choose(label choice.Label, n int) int {
 	if label.Probability == 0 || label.Stream == choice.Scenario {
-		return f.Branch.Choose(label, n)
+		return f.Source.Choose(label, n)
 	}
 	if prob := int(label.Probability); prob < choice.ProbOne/2 {
 		label.Probability = uint16(min(prob*f.boost, choice.ProbOne/2))
 	}
-	if value := f.Branch.Choose(label, n); value != 0 && slices.Contains(f.names, label.Name) {
+	if value := f.Source.Choose(label, n); value != 0 && (f.allowsAll || slices.Contains(f.names, label.Name)) {
 		return value
 	}
 	return 0

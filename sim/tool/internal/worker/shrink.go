@@ -3,6 +3,7 @@ package worker
 import (
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
+	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/internal/shrink"
@@ -19,10 +20,10 @@ func (r *Runner) StartSteps() int64 { return simulatorStartSteps + r.Adapter.Sta
 
 // ShrinkProgress is a progress report from [Runner.Shrink].
 type ShrinkProgress struct {
-	Draws   []choice.Draw // the best run so far, or nil if unchanged since the previous report
-	Steps   int64         // steps charged to the budget so far
-	Ended   bool          // marks the final report, which is not sent if the process crashes
-	Minimal bool          // shrinking stopped because no single change shortens the run further
+	Best    *shrink.Recording // the best run so far, or nil if unchanged since the previous report
+	Steps   int64             // steps charged to the budget so far
+	Ended   bool              // marks the final report, which is not sent if the process crashes
+	Minimal bool              // see [shrink.Result]
 }
 
 // shrinkReports is the number of periodic progress reports sent over a full shrink budget.
@@ -32,8 +33,8 @@ const shrinkReports = 200
 // total number of simulation steps.
 //
 // Shrink calls the report function periodically and once at the end, and stops early if the function returns false. The
-// Draws slice in a report is valid until a later report supplies a new one. If a candidate run crashes the worker
-// process, shrinking ends and the caller should use the most recently reported draws.
+// recording in a report is valid until a later report supplies a new one. If a candidate run crashes the worker
+// process, shrinking ends and the caller should use the most recently reported recording.
 func (r *Runner) Shrink(f *replay.File, known spec.Known, budget int64, report func(ShrinkProgress) bool) error {
 	if r.process == nil {
 		return r.shrinkHere(f, known, budget, report)
@@ -46,20 +47,24 @@ func (r *Runner) Shrink(f *replay.File, known spec.Known, budget int64, report f
 
 // shrinkHere does the work of Shrink in this process.
 func (r *Runner) shrinkHere(f *replay.File, known spec.Known, budget int64, report func(ShrinkProgress) bool) error {
-	run := func(src choice.Source, stepsMax int64) shrink.Outcome {
+	run := func(name string, src choice.Source, stepsMax int64) shrink.Outcome {
 		// Allow one extra step, which a run needs to detect that it has finished.
-		c := sim.Config{Spec: f.Spec, Known: known, Source: src, StepsMax: stepsMax + 1, FailFast: true}
+		c := sim.Config{Known: known, Source: src, StepsMax: stepsMax + 1, FailFast: true}
+		c.Spec = scenario.With(f.Spec, name)
 		res := r.runHere(f.Seed, c)
 		late := property.OfHistory(res.Property) // History violations are detected only after the run ends.
-		return shrink.Outcome{Fails: f.Expects(res), Step: res.Step, Steps: res.Steps, Faults: res.Injected, Late: late}
+		return shrink.Outcome{
+			Fails: f.Expects(res), Violates: res.Verdict == sim.Violation,
+			Step: res.Step, Steps: res.Steps, Faults: res.Injected, Late: late,
+		}
 	}
 
 	// For speed, client instances are reset and reused between runs. If Reset leaves some state behind, a candidate run
 	// may fail only because of an earlier run. Confirm each smaller run with new clients before accepting it. Sandboxed
 	// clients always start from a clean state and need no confirmation.
-	var confirm func(draws []choice.Draw) bool
+	var confirm func(shrink.Recording) bool
 	if !r.Adapter.Sandboxed {
-		confirm = func(draws []choice.Draw) bool { return r.failsWithNewClients(f, known, draws) }
+		confirm = func(run shrink.Recording) bool { return r.failsWithNewClients(f, known, run) }
 
 		// The initial replay of f skips confirmation, so discard any clients left over from earlier jobs.
 		if err := r.local.Close(); err != nil {
@@ -68,28 +73,30 @@ func (r *Runner) shrinkHere(f *replay.File, known spec.Known, budget int64, repo
 	}
 
 	var reported int64 // step count at the last report
-	best, err := shrink.Shrink(f.Draws, run, shrink.Options{
+	best, err := shrink.Shrink(shrink.Recording{Scenario: f.Scenario, Draws: f.Draws}, run, shrink.Options{
 		Steps:      budget,
 		StartSteps: r.StartSteps(),
+		Scenarios:  scenario.Alternatives(f.Scenario),
 		Confirm:    confirm,
-		Progress: func(steps int64, improved []choice.Draw) bool {
+		Progress: func(steps int64, improved *shrink.Recording) bool {
 			if improved == nil && steps < reported+budget/shrinkReports {
 				return true
 			}
 			reported = steps
-			return report(ShrinkProgress{Draws: improved, Steps: steps})
+			return report(ShrinkProgress{Best: improved, Steps: steps})
 		},
 	})
 	if err == nil {
-		report(ShrinkProgress{Draws: best.Draws, Steps: reported, Ended: true, Minimal: best.Minimal})
+		report(ShrinkProgress{Best: &best.Recording, Steps: reported, Ended: true, Minimal: best.Minimal})
 	}
 	return err
 }
 
-// failsWithNewClients reports whether draws replay exactly and reproduce f's failure when run with new clients.
-func (r *Runner) failsWithNewClients(f *replay.File, known spec.Known, draws []choice.Draw) bool {
+// failsWithNewClients reports whether run replays exactly and reproduces f's failure when it uses new clients.
+func (r *Runner) failsWithNewClients(f *replay.File, known spec.Known, run shrink.Recording) bool {
 	var src choice.Replay
-	src.Reset(draws)
-	res := r.runHere(f.Seed, sim.Config{Spec: f.Spec, Known: known, Source: &src, FailFast: true, NewClients: true})
-	return f.Expects(res) && src.Divergence() == nil && src.Left() == 0
+	src.Reset(run.Draws)
+	c := sim.Config{Known: known, Source: &src, FailFast: true, NewClients: true}
+	c.Spec = scenario.With(f.Spec, run.Scenario)
+	return f.Expects(r.runHere(f.Seed, c)) && src.Divergence() == nil && src.Left() == 0
 }
