@@ -130,8 +130,8 @@ func TestFalsifiedOutcomesAreFound(t *testing.T) {
 // A core must not leave out the details of a result, because the invariants check only those that are there.
 func TestOmittedDetailsAreFound(t *testing.T) {
 	for want, omit := range map[string]func(*demux.Effect){
-		"without its lease":  func(e *demux.Effect) { e.Lease = 0 },
-		"reports 0 attempts": func(e *demux.Effect) { e.Attempts = 0 },
+		"without its lease":      func(e *demux.Effect) { e.Lease = 0 },
+		"count of attempts is 0": func(e *demux.Effect) { e.Attempts = 0 },
 	} {
 		r := NewRunner(core.New(demuxtest.New(func(core demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 			effects := core.Step(now, in)

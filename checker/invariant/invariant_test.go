@@ -230,7 +230,8 @@ func TestOmissionNamesItsEvent(t *testing.T) {
 	require.Equal(t, trace.Second, f.At)
 	require.Equal(t, []string{
 		`"moved n1:1" arrives at client 0 on connection 1`,
-		"the client should have closed connection 1 immediately (its slack is 10 ms)",
+		"the client should have closed connection 1 immediately; it did not react for 1000 ms, " +
+			"longer than its slack (10 ms)",
 	}, f.Evidence())
 }
 

@@ -31,10 +31,11 @@ type Failure struct {
 	// the earlier event is the original FrameSent. If the client failed to act, the earlier event is the one that
 	// required the action.
 	Related Kind `json:"-"`
-	// RelatedStep is the related event's step, or 0 if only its kind is known.
-	RelatedStep int64 `json:"-"`
-	// Call is a pending call on the failing client, or 0. It is set when the notes mention a call that cannot be
-	// identified from Event or the related event.
+	// RelatedEvent is that earlier event, or nil if only its kind is known. It equals Event if the first note is about
+	// nothing else.
+	RelatedEvent *Event `json:"-"`
+	// Call is a pending call on the failing client, or 0. It is set when the first note is about a call that
+	// cannot be identified from Event or the related event.
 	Call OpID `json:"-"`
 	// Request is the write event for another request mentioned in the notes, or nil.
 	Request *Event `json:"-"`

@@ -61,6 +61,27 @@ func (v *View) IsRoutine() bool {
 // CallText names a call in a report, as in "acquire by caller 2 of client 0".
 func (v *View) CallText(call *facts.Call) string { return trace.OperationText(v.Index, call.Op) }
 
+// Limit formats a time limit for a report, as in "WriteStall (2000 ms)".
+func Limit(name string, value trace.Time) string { return name + " (" + trace.Span(value) + ")" }
+
+// Ago formats the time since m on the client's clock, as in "30 ms ago". Use it to report that the client acted too
+// early; see [facts.Clock.MayHavePassed].
+func (v *View) Ago(m facts.Moment) string { return trace.Span(v.Highest-m.Reading) + " ago" }
+
+// Lasted formats the running time since m, as in "for 30 ms". Use it to report that the client acted too late; see
+// [facts.Clock.HasPassed].
+func (v *View) Lasted(m facts.Moment) string {
+	if v.Event.Kind == trace.RunEnded {
+		return "for the rest of the run"
+	}
+	return "for " + trace.Span(v.Running-m.Running)
+}
+
+// DeadlineText formats the deadline that call's caller set. The call must have one.
+func DeadlineText(call *facts.Call) string {
+	return Limit("its caller's deadline", max(0, call.Deadline.Reading-call.Start.Reading))
+}
+
 // HintText describes a dial that ignored the leader hint in frame. The hinted address is v.Addrs[addr]. The text quotes
 // both addresses in full, because the difference may be as small as the port number.
 func (v *View) HintText(frame facts.EventRef, addr int) string {
@@ -86,7 +107,15 @@ func (v *View) Fail(i rule.Invariant, earlier facts.EventRef, format string, arg
 func (v *View) FailAll(i rule.Invariant, others rule.Set, earlier facts.EventRef, format string, args ...any) {
 	f := NewFailure(v.Event, i.String(), earlier.Kind, fmt.Sprintf(format, args...))
 	f.Rules = others
-	v.Report(i, f, earlier.Step)
+	v.Report(i, f, earlier)
+}
+
+// FailAlone is like FailAll, for a note that is only about the current event. The related kind merely completes the
+// failure's ID.
+func (v *View) FailAlone(i rule.Invariant, others rule.Set, related trace.Kind, note string) {
+	f := NewFailure(v.Event, i.String(), related, note)
+	f.Rules, f.RelatedEvent = others, &f.Event
+	v.Report(i, f, facts.RefOfKind(related))
 }
 
 // FailFor is like Fail, but also records which call was affected. Use it when the message mentions a call that the
@@ -94,7 +123,7 @@ func (v *View) FailAll(i rule.Invariant, others rule.Set, earlier facts.EventRef
 func (v *View) FailFor(call *facts.Call, i rule.Invariant, earlier facts.EventRef, format string, args ...any) {
 	f := NewFailure(v.Event, i.String(), earlier.Kind, fmt.Sprintf(format, args...))
 	f.Call = call.Op
-	v.Report(i, f, earlier.Step)
+	v.Report(i, f, earlier)
 }
 
 // Omit reports that the client violated invariant i by failing to act. The cause argument is the event that the client
@@ -109,12 +138,12 @@ func (v *View) OmitAll(i rule.Invariant, others rule.Set, cause *trace.Event, re
 	f := NewFailure(cause, i.String(), related.Kind, note)
 	f.Rules = others
 	f.Omission = true
-	v.Report(i, f, related.Step)
+	v.Report(i, f, related)
 }
 
 // Report records f as a violation of invariant i, unless f is a duplicate. All checks keep running afterward, so an
 // ignored violation cannot hide a later one.
-func (v *View) Report(i rule.Invariant, f *trace.Failure, relatedStep int64) {
+func (v *View) Report(i rule.Invariant, f *trace.Failure, related facts.EventRef) {
 	found := v.Found
 	f.Rules |= i.Set()
 	if i == rule.Closes {
@@ -127,7 +156,9 @@ func (v *View) Report(i rule.Invariant, f *trace.Failure, relatedStep int64) {
 
 	f.At = v.Event.At
 	f.Step = v.Event.Step
-	f.RelatedStep = relatedStep
+	if related.Step != 0 {
+		f.RelatedEvent = v.EventOf(&related)
+	}
 	f.Clients = []int16{v.Index}
 	f.AfterServerFault = found.ServerAtFault
 	v.addCircumstances(i, f)

@@ -32,7 +32,7 @@ func checkFatalFrames(v *check.View) {
 			})
 			note = "this reply matches no request, but the connection stayed open" + otherConnText(named, conn.ID)
 		}
-		omitReaction(v, conn.FatalRule, frame, facts.RefOfKind(trace.ConnOpened), note)
+		omitReaction(v, conn.FatalRule, frame, conn.FatalAt, facts.RefOfKind(trace.ConnOpened), note)
 	}
 }
 
@@ -96,7 +96,7 @@ func (k *cancels) check(v *check.View) {
 
 		conn := v.FindConn(c.conn)
 		if !raced && v.FindRequest(c.conn, c.request) != nil && conn.IsUsable() && !conn.Tainted {
-			omitReaction(v, rule.Cancel, v.EventOf(&c.event), facts.RefOfKind(trace.FrameSent),
+			omitReaction(v, rule.Cancel, v.EventOf(&c.event), c.at, facts.RefOfKind(trace.FrameSent),
 				"the cancelled call's request was written, but its connection stayed open")
 		}
 		return true
@@ -115,8 +115,9 @@ func checkStalls(v *check.View) {
 			continue
 		}
 		if start, since := oldestWork(v, conn); start != nil && v.HasPassed(since, limit) {
-			v.Omit(rule.Stall, v.EventOf(start), facts.RefOfKind(trace.DialStarted), "this stalled for %s, twice "+
-				"the client's longest timeout, but the client did not close the connection", trace.Span(limit))
+			v.Omit(rule.Stall, v.EventOf(start), facts.RefOfKind(trace.DialStarted),
+				"this stalled %s, longer than %s, but the client did not close the connection",
+				v.Lasted(since), longestText(v, 2))
 		}
 	}
 }

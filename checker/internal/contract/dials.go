@@ -22,7 +22,7 @@ func checkAddress(v *check.View, latest *hint) {
 	if latest.frame.Frame == wire.OpNotice {
 		others = rule.Notice.Set()
 	}
-	v.FailAll(rule.Moved, others, facts.RefOfKind(trace.ReplyRead), "that address is not configured")
+	v.FailAlone(rule.Moved, others, trace.ReplyRead, "that address is not configured")
 }
 
 // mayDialForOther reports whether the current dial may be unrelated to the last frame read, for one of these reasons:
@@ -253,9 +253,9 @@ func (k *pace) observe(v *check.View) {
 func checkTraffic(v *check.View) {
 	if t := &v.Traffic; v.Excessive {
 		v.Fail(rule.Paced, facts.RefOfKind(trace.FrameWritten),
-			"the client wrote %d frames in %s beyond the requests that it had to write; its calls, orphans, dials "+
-				"and rejections, and one frame every %s on each connection, do not account for that many",
-			t.Frames, trace.Span(v.Highest-t.Since), trace.Span(facts.FrameInterval))
+			"the client wrote %d frames in %s beyond the requests that it had to write; the limit is a burst of %d, "+
+				"plus %d for each call, orphan and dial, 1 for each rejection, and 1 every %s on each connection",
+			t.Frames, trace.Span(v.Highest-t.Since), v.Burst(), facts.FramesPerCause, trace.Span(facts.FrameInterval))
 	}
 }
 
@@ -265,7 +265,8 @@ func checkRetry(v *check.View) {
 	call := v.Call
 	if call != nil && v.RejectionsInARow(call) > trace.MaxNodes && !call.Tainted && !v.IsShared(call) {
 		v.FailAll(facts.MostSpecific(call.ReplyRules), rule.Paced.Set(), call.Reply,
-			"the call was rejected %d times in a row and resent without a pause", v.RejectionsInARow(call))
+			"the call was rejected %d times in a row and resent without a pause; the limit is %d",
+			v.RejectionsInARow(call), trace.MaxNodes)
 	}
 }
 
@@ -280,10 +281,11 @@ func (k *pace) checkDial(v *check.View) {
 		k.unpaced = 0
 		return
 	}
-	if k.unpaced++; k.unpaced > maxUnpaced+2*len(v.Addrs) {
-		v.Fail(rule.Paced, facts.RefOfKind(trace.DialStarted),
-			"the client dialed %d times in a row without a pause, less than %s apart", k.unpaced,
-			trace.Span(unpacedWithin))
+	k.unpaced++
+	if limit := maxUnpaced + 2*len(v.Addrs); k.unpaced > limit {
+		v.Fail(rule.Paced, facts.RefOfKind(trace.DialStarted), "the client dialed %d times in a row without a pause, "+
+			"less than %s apart; the limit is %d, which is 2 for each address + %d",
+			k.unpaced, trace.Span(unpacedWithin), limit, maxUnpaced)
 		k.unpaced = 0
 	}
 }

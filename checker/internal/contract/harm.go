@@ -31,22 +31,22 @@ func checkFailure(v *check.View, d *disturbance) {
 		v.FailAll(facts.MostSpecific(call.ReplyRules), call.ReplyRules|rule.JustifiedFailure.Set(), call.Reply,
 			"the client ignored %v, although no cancellation, timer, Close or new failure raced with it", call.Reply)
 	case call.Stage != facts.Queued && reactsToInputOn(v, call.Conn):
-		failOverreaction(v, rule.JustifiedFailure, "failing the call")
+		failOverreaction(v, call, rule.JustifiedFailure, "failing the call")
 	case call.Stage != facts.Queued:
-		v.Fail(rule.JustifiedFailure, facts.RefOfKind(trace.FrameWritten), "its connection is up, and %s",
-			nothingWrong(v))
+		v.Fail(rule.JustifiedFailure, facts.RefOfKind(trace.FrameWritten), "its request's connection is up, and %s",
+			nothingWrong(v, call))
 	case !mayRefuse(v, d):
 		v.Fail(rule.JustifiedFailure, call.Called, "%s, but the client is connected and %s, and %s",
-			subjectText(v, call), capacityText(v, len(v.Calls)-1), nothingWrong(v))
+			subjectText(v, call), capacityText(v, len(v.Calls)-1), nothingWrong(v, call))
 	}
 }
 
 // failOverreaction reports that the client failed a call or closed a connection in response to a harmless input. It
 // marks the given guarantee as violated, along with the rules that specify how to handle that input.
-func failOverreaction(v *check.View, guarantee rule.Invariant, reaction string) {
+func failOverreaction(v *check.View, call *facts.Call, guarantee rule.Invariant, reaction string) {
 	in := &v.Input
 	v.FailAll(facts.MostSpecific(in.Rules), in.Rules|guarantee.Set(), in.EventRef,
-		"%v does not justify %s, and %s", in.EventRef, reaction, nothingWrong(v))
+		"%v does not justify %s, and %s", in.EventRef, reaction, nothingWrong(v, call))
 }
 
 // reactsToInputOn reports whether the client must be reacting to input on conn rather than to a timer.
@@ -90,10 +90,14 @@ func capacityText(v *check.View, others int) string {
 	return fmt.Sprintf("has spare capacity (%d of %d declared slots in use)", others, v.Traits.Capacity)
 }
 
-// nothingWrong returns report text explaining why a call counts as undisturbed.
-func nothingWrong(v *check.View) string {
-	return "nothing has failed, been cancelled, or waited for the client's shortest timeout of " +
-		trace.Span(v.Traits.ShortestTimeout)
+// nothingWrong returns report text explaining why call counts as undisturbed.
+func nothingWrong(v *check.View, call *facts.Call) string {
+	limit := shortestText(v)
+	if wait := min(call.Wait, call.WireWait); call.Stage != facts.Queued && wait > 0 {
+		limit = check.Limit("its wait", wait) + " + " + limit
+	}
+	return "nothing has failed, been cancelled or timed out: the call began " + v.Ago(call.Start) +
+		", and cannot time out before " + limit
 }
 
 // checkNeedlessClose reports a client that closes an active connection for no good reason (rule justified-close). If
@@ -104,9 +108,10 @@ func checkNeedlessClose(v *check.View, d *disturbance) {
 	switch {
 	case call == nil:
 	case reactsToInputOn(v, v.Conn.ID):
-		failOverreaction(v, rule.JustifiedClose, "closing the connection")
+		failOverreaction(v, call, rule.JustifiedClose, "closing the connection of the "+v.CallText(call))
 	default:
-		v.FailFor(call, rule.JustifiedClose, v.Conn.Dial, "the %s needs it, and %s", v.CallText(call), nothingWrong(v))
+		v.FailFor(call, rule.JustifiedClose, v.Conn.Dial, "the %s needs it, and %s", v.CallText(call),
+			nothingWrong(v, call))
 	}
 }
 
@@ -180,20 +185,36 @@ func (k *delay) observe(v *check.View, d *disturbance) {
 func reportDelay(v *check.View, call *facts.Call) {
 	note := v.WhyUnwritten("the client is connected and " + capacityText(v, len(v.Requests)) +
 		", but did not write the request")
-	omitReaction(v, rule.Prompt, v.EventOf(&call.Called), facts.RefOfKind(trace.ReplyRead), note)
+	omitReaction(v, rule.Prompt, v.EventOf(&call.Called), call.Start, facts.RefOfKind(trace.ReplyRead), note)
 }
 
 func (k *delay) encode(e *facts.Encoder) { e.Uints(uint64(k.late)) }
 
-// omitReaction reports that the client did not react to cause within its slack; see [check.View.Omit].
-func omitReaction(v *check.View, i rule.Invariant, cause *trace.Event, related facts.EventRef, note string) {
-	v.Omit(i, cause, related, "%s%s", note, slackText(v))
+// omitReaction reports that the client did not react to cause within its slack, which began at the given moment; see
+// [check.View.Omit].
+func omitReaction(v *check.View, i rule.Invariant, cause *trace.Event, at facts.Moment, related facts.EventRef,
+	note string) {
+	v.Omit(i, cause, related, "%s%s", note, slackText(v, at))
 }
 
-// slackText returns a note suffix stating the client's slack, or "" if it has none.
-func slackText(v *check.View) string {
+// slackText returns a note suffix that compares the time since m with the client's slack, or "" if it has none.
+func slackText(v *check.View, m facts.Moment) string {
 	if !v.HasSlack() {
 		return ""
 	}
-	return " (its slack is " + trace.Span(v.Traits.Slack) + ")"
+	return "; it did not react " + v.Lasted(m) + ", longer than " + check.Limit("its slack", v.Traits.Slack)
+}
+
+// longestText names a multiple of the client's longest timeout.
+func longestText(v *check.View, times int) string {
+	longest := check.Limit("the client's longest timeout", v.Traits.LongestTimeout)
+	if times == 1 {
+		return longest
+	}
+	return fmt.Sprint(times, " × ", longest)
+}
+
+// shortestText names the client's shortest timeout.
+func shortestText(v *check.View) string {
+	return check.Limit("the client's shortest timeout", v.Traits.ShortestTimeout)
 }

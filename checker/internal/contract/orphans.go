@@ -167,18 +167,13 @@ func (k *orphans) check(v *check.View) {
 	for i := len(k.outstanding) - 1; i >= 0; i-- {
 		o := &k.outstanding[i]
 		o.updateMissed(v)
-		broken, note := o.omission(v)
-		if note == "" {
+		if !o.isReleaseOverdue(v) && !o.isDialOverdue(v) {
 			continue
 		}
 		if k.overflows > 0 {
 			k.overflows--
 		} else {
-			if o.missed {
-				note += ", although it wrote a later acquire in step " + trace.NumberText(uint64(o.overtakenIn))
-			}
-			v.OmitAll(broken, rule.Orphan.Set(), v.EventOf(&o.delivery), facts.RefOfKind(trace.FrameWritten),
-				"no caller received this grant, and "+note)
+			o.report(v)
 		}
 		k.outstanding = facts.Remove(k.outstanding, o)
 	}
@@ -197,19 +192,34 @@ func (o *orphan) updateMissed(v *check.View) {
 	}
 }
 
-// omission checks whether the release of o is overdue. If so, it returns the violated rule and an explanatory note.
-// Otherwise the note is empty.
-func (o *orphan) omission(v *check.View) (_ rule.Invariant, note string) {
-	switch {
-	case o.missed && v.HasPassed(o.arrivedAt, v.Traits.ShortestTimeout):
-		if o.tried {
-			return rule.Lane, "the client did not retry after its release ended without a result"
-		}
-		return rule.Orphan, "the client did not release it"
-	case o.mustDial && len(v.Conns) == 0 && v.HasPassed(facts.Later(o.arrivedAt, v.EndedAt), v.Traits.LongestTimeout):
-		return rule.Lane, "the client did not dial to release it"
+// isReleaseOverdue reports whether the client passed over o's release, and has run out of time to catch up.
+func (o *orphan) isReleaseOverdue(v *check.View) bool {
+	return o.missed && v.HasPassed(o.arrivedAt, v.Traits.ShortestTimeout)
+}
+
+// isDialOverdue reports whether the client should have reconnected to release o.
+func (o *orphan) isDialOverdue(v *check.View) bool {
+	return o.mustDial && len(v.Conns) == 0 && v.HasPassed(facts.Later(o.arrivedAt, v.EndedAt), v.Traits.LongestTimeout)
+}
+
+// report reports that o's release or dial is overdue.
+func (o *orphan) report(v *check.View) {
+	broken := rule.Lane
+	var note string
+	switch late := v.Lasted(o.arrivedAt) + ", longer than " + shortestText(v); {
+	case !o.isReleaseOverdue(v):
+		note = "the client did not dial to release it " + v.Lasted(facts.Later(o.arrivedAt, v.EndedAt)) +
+			", longer than " + longestText(v, 1)
+	case o.tried:
+		note = "the client did not retry after its release ended without a result; the grant stayed unreleased " + late
+	default:
+		broken, note = rule.Orphan, "the client did not release it "+late
 	}
-	return rule.Orphan, ""
+	if o.missed {
+		note += ", although it wrote a later acquire in step " + trace.NumberText(uint64(o.overtakenIn))
+	}
+	v.OmitAll(broken, rule.Orphan.Set(), v.EventOf(&o.delivery), facts.RefOfKind(trace.FrameWritten),
+		"no caller received this grant, and "+note)
 }
 
 func (k *orphans) copyFrom(src *orphans) {

@@ -37,8 +37,9 @@ func checkLeavesFrozenNode(v *check.View) {
 		conn := v.FindConn(req.Conn)
 		if !conn.Down && !conn.Tainted && isToNonLeader(v, conn) && v.Health.FalseLeaders&(1<<conn.Node) == 0 {
 			v.Omit(rule.Progress, v.EventOf(&req.Frame), facts.RefOfKind(trace.LeaderChanged),
-				"the leader is reachable, but the call waited at node %d for %s, three times the client's "+
-					"longest timeout. That node would not pass a leader check", conn.Node, trace.Span(limit))
+				"while the leader was reachable, the call waited at node %d %s, longer than %s. That node would "+
+					"not pass a leader check", conn.Node,
+				v.Lasted(facts.Later(req.WrittenAt, v.Health.Since)), longestText(v, 3))
 		}
 	}
 }
@@ -95,9 +96,10 @@ func (k *search) checkAttempt(v *check.View, conn *facts.Conn) {
 	k.latest = v.Now()
 
 	// The limit allows for a wrong hint from every address, and for a few retries per node.
-	if k.attempts > 8*len(v.Addrs)+16 && v.HasPassed(k.since, 2*v.Traits.LongestTimeout) {
-		v.Fail(rule.Progress, conn.Dial,
-			"the leader is reachable, but the last %d attempts all went to other nodes", k.attempts)
+	if limit := 8*len(v.Addrs) + 16; k.attempts > limit && v.HasPassed(k.since, 2*v.Traits.LongestTimeout) {
+		v.Fail(rule.Progress, conn.Dial, "the leader is reachable, but the last %d attempts, %s, all dialed other "+
+			"nodes; the limits are %d attempts, which is 8 for each address + 16, and %s",
+			k.attempts, v.Lasted(k.since), limit, longestText(v, 2))
 		*k = search{}
 	}
 }
@@ -163,8 +165,8 @@ func (k *inactivity) check(v *check.View) {
 	}
 	if !v.Shutdown.Called && len(v.Requests) == 0 {
 		v.Omit(rule.Progress, v.EventOf(&k.call), facts.RefOfKind(trace.DialStarted),
-			"the call failed unsent, and the client neither dialed nor wrote a request for more than %s, three times "+
-				"its longest timeout", trace.Span(3*limit))
+			"the call failed unsent, and the client neither dialed nor wrote a request %s, longer than %s",
+			v.Lasted(k.since), longestText(v, 3))
 	}
 	*k = inactivity{since: v.Now()}
 }

@@ -92,7 +92,8 @@ func (k *racedGrant) check(v *check.View) {
 	}
 	if k.missed && v.HasPassed(k.at, v.Traits.ShortestTimeout) {
 		v.Omit(rule.Orphan, v.EventOf(&k.delivery), facts.RefOfKind(trace.OutcomeReached),
-			"the caller never received this grant, and the client neither released it nor closed the connection")
+			"the caller never received this grant, and the client neither released it nor closed the connection %s, "+
+				"longer than %s", v.Lasted(k.at), shortestText(v))
 		k.pending = false
 	}
 }

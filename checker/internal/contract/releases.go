@@ -64,12 +64,13 @@ func failHolder(v *check.View, grant facts.MatchKey) {
 // failWithClosestCall reports a request that belongs to no call. If the request almost matches an open call, the report
 // also describes the difference.
 func failWithClosestCall(v *check.View, i rule.Invariant, related trace.Kind, note string) {
-	f := check.NewFailure(v.Event, i.String(), related, note)
-	if call, difference := closestCall(v); call != nil {
-		f.Call = call.Op
-		f.Notes = append(f.Notes, "it matches no call and differs from the "+v.CallText(call)+" in its "+difference)
+	call, difference := closestCall(v)
+	if call == nil {
+		v.FailAlone(i, 0, related, note)
+		return
 	}
-	v.Report(i, f, 0)
+	v.FailFor(call, i, facts.RefOfKind(related), "%s; it differs from the %s in its %s",
+		note, v.CallText(call), difference)
 }
 
 // closestCall looks for the call that the current request was probably meant for. The call must be waiting for its

@@ -28,24 +28,29 @@ func checkWellFormed(v *check.View) {
 	if e.Frame != wire.OpNone || v.Conn == nil || v.Conn.SawFatal() || v.Conn.Tainted {
 		return
 	}
-	opened := facts.RefOfKind(trace.ConnOpened)
-	switch {
+	var others rule.Set
+	if e.WrongDigest {
+		others = rule.Handshake.Set()
+	}
+	v.FailAlone(rule.Fatal, others, trace.ConnOpened, frameFlaw(v))
+}
+
+// frameFlaw explains why the frame just written is malformed.
+func frameFlaw(v *check.View) string {
+	switch e := v.Event; {
 	case e.WrongDigest && !v.Conn.Challenged:
-		v.FailAll(rule.Fatal, rule.Handshake.Set(), opened, "the connection has not delivered its challenge yet")
+		return "the connection has not delivered its challenge yet"
 	case e.WrongDigest:
 		note := fmt.Sprintf("the digest is incorrect for this connection's challenge and a secret of %d bytes",
 			v.SecretSize)
 		if earlier := v.LastAdmitted(); earlier != 0 {
-			note += "; the node did accept the client's digest on " + facts.ConnText(earlier)
-		} else {
-			note += " (see client/PROTOCOL.md)"
+			return note + "; the node did accept the client's digest on " + facts.ConnText(earlier)
 		}
-		v.FailAll(rule.Fatal, rule.Handshake.Set(), opened, "%s", note)
+		return note + " (see client/PROTOCOL.md)"
 	case e.Offset > 0 && v.HasTextFrames(): // The digest is at offset 0, and only requests follow it.
-		v.Fail(rule.Fatal, opened, "the request is invalid: %s", requestFlaw(e.Word))
-	default:
-		v.Fail(rule.Fatal, opened, "a client must write the challenge's digest, followed only by valid requests")
+		return "the request is invalid: " + requestFlaw(e.Word)
 	}
+	return "a client must write the challenge's digest, followed only by valid requests"
 }
 
 // requestFlaw explains why data does not start with a valid wire 0.3 request.
@@ -58,7 +63,7 @@ func requestFlaw(data []byte) string {
 	case wire.ErrKey:
 		return "its key is not 1 to 128 bytes of UTF-8 without a space or CR"
 	}
-	return "it has no line feed within the maximum frame size"
+	return fmt.Sprintf("it has no line feed within the maximum frame size of %d bytes", wire03.MaxFrame)
 }
 
 // checkAcquireWanted reports an acquire that was written even though the client should have rejected the call
@@ -95,6 +100,7 @@ func checkTerms(v *check.View) {
 // compareTerms checks that the current acquire frame carries the key, lease and wait that the caller requested. If not,
 // it reports the first difference as a violation and returns false.
 func compareTerms(v *check.View, call *facts.Call) (same bool) {
+	least, most := waitRange(v, call)
 	switch e := v.Event; {
 	case call.BadKey:
 		v.Fail(rule.Terms, call.Called, "the caller passed an invalid key, but the client wrote an acquire of %s",
@@ -108,9 +114,10 @@ func compareTerms(v *check.View, call *facts.Call) (same bool) {
 	case e.Wait == 0 && !v.HasTryLock():
 		v.Fail(rule.Terms, call.Called, "the caller asked for a wait of %s, but the frame says 0, which waits forever",
 			trace.Span(call.Wait))
-	case !acceptsWait(v, call, facts.Millis(e.Wait)):
-		v.Fail(rule.Terms, call.Called, "the caller asked for a wait of %s, %s ago, but the frame says %d ms",
-			trace.Span(call.Wait), trace.Span(v.Highest-call.Start.Reading), e.Wait)
+	case facts.Millis(e.Wait) < least || facts.Millis(e.Wait) > most:
+		v.Fail(rule.Terms, call.Called,
+			"the caller asked for a wait of %s, %s, so the frame must say %s to %s, but it says %d ms",
+			trace.Span(call.Wait), v.Ago(call.Start), trace.Span(max(0, least)), trace.Span(most), e.Wait)
 	default:
 		return true
 	}
@@ -123,17 +130,17 @@ func acceptsLease(call *facts.Call, ms uint32) bool {
 	return call.Lease <= facts.Millis(ms) && facts.Millis(ms) <= facts.CeilSeconds(call.Lease)
 }
 
-// acceptsWait reports whether the wait time in a request is consistent with the caller's arguments. The client may
-// deduct the time already elapsed, and may shorten the wait so that the reply arrives before the caller's deadline. The
-// comparison has a one-second tolerance because the client has to round the wait to whole seconds.
-func acceptsWait(v *check.View, call *facts.Call, wait trace.Time) bool {
+// waitRange returns the waits that a request may carry, given the caller's arguments. The client may deduct the time
+// already elapsed, and may shorten the wait so that the reply arrives before the caller's deadline. The range has a
+// one-second tolerance because the client has to round the wait to whole seconds.
+func waitRange(v *check.View, call *facts.Call) (least, most trace.Time) {
 	if call.Wait == 0 && v.HasTryLock() {
-		return wait == 0
+		return 0, 0
 	}
 	left := call.Start.Reading + call.Wait - v.Highest
 	untilDeadline := call.Deadline.Reading - v.Highest
 	untilDeadline -= v.Traits.LongestTimeout + untilDeadline/100 // Allow for reply latency and server clock drift.
-	return min(left, untilDeadline)-trace.Second <= wait && wait <= facts.CeilSeconds(call.Wait)+trace.Second
+	return min(left, untilDeadline) - trace.Second, facts.CeilSeconds(call.Wait) + trace.Second
 }
 
 // checkGrantTerms verifies that a grant returned to a caller has the requested lease. If the client also reports how
@@ -157,7 +164,8 @@ func checkGrantTerms(v *check.View) {
 	owner, _ := v.OwnerOf(call.ID)
 	if excess := v.Reading + e.Deadline - owner.LeaseEnds; excess > facts.Resolution+v.RecentDelay() {
 		v.Fail(rule.Terms, facts.RefOfKind(trace.FrameWritten),
-			"the validity is %s too long: the lease may have begun as soon as the write did", trace.Span(excess))
+			"the lease may have begun with this write, and then ends in %s, but the client reports the grant as valid "+
+				"for %s", trace.Span(owner.LeaseEnds-v.Reading), trace.Span(e.Deadline))
 	}
 }
 

@@ -60,8 +60,8 @@ func checkCallsReact(v *check.View) {
 }
 
 func checkCallReacts(v *check.View, call *facts.Call) {
-	omit := func(i rule.Invariant, cause *trace.Event, details string) {
-		note := "the " + v.CallText(call) + " should have returned immediately" + slackText(v) + details
+	omit := func(i rule.Invariant, cause *trace.Event, at facts.Moment, details string) {
+		note := "the " + v.CallText(call) + " should have returned immediately" + slackText(v, at) + details
 		v.OmitAll(i, doubtRules(call), cause, call.Called, note)
 	}
 	// A client may stop reading once Close is called. checkShutDown covers that period.
@@ -76,9 +76,9 @@ func checkCallReacts(v *check.View, call *facts.Call) {
 		}
 	case call.Release: // A release may be resent, and may continue after cancellation.
 	case hasRead && call.Lost && conn == nil && v.HasReacted(v.EndedAt):
-		omit(rule.EndsSent, v.EventOf(&call.Ended), "")
+		omit(rule.EndsSent, v.EventOf(&call.Ended), call.ChangedAt, "")
 	case call.Cancelled && (!v.HasSlack() || v.HasPassed(call.CancelledAt, 0)) && !v.IsHeldUp(call):
-		omit(rule.Cancel, v.EventOf(&call.Cancel), blockedText(v, call.CancelledAt))
+		omit(rule.Cancel, v.EventOf(&call.Cancel), call.CancelledAt, blockedText(v, call.CancelledAt))
 	}
 }
 
@@ -128,7 +128,7 @@ func failUnusedReply(v *check.View, call *facts.Call) {
 	if special != nil {
 		note += "; the reply " + strings.Join(special, ", and ")
 	}
-	v.OmitAll(broken, call.ReplyRules, v.EventOf(&call.Reply), call.Called, note+slackText(v))
+	v.OmitAll(broken, call.ReplyRules, v.EventOf(&call.Reply), call.Called, note+slackText(v, call.ChangedAt))
 }
 
 // checkCallsEnd reports calls that miss their deadline or exceed an overall time limit. The limit is generous. A call
@@ -141,13 +141,22 @@ func checkCallsEnd(v *check.View) {
 		switch {
 		case call.Tainted:
 		case v.HasPassed(call.Deadline, 0) && !v.IsHeldUp(call):
-			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called,
-				"the call did not return by its caller's deadline%s", blockedText(v, call.Deadline))
+			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called, "the call stayed open %s, longer than %s%s",
+				v.Lasted(call.Start), deadlineText(v, call), blockedText(v, call.Deadline))
 		case v.Event.Kind == trace.RunEnded:
 			v.FailFor(call, rule.Returns, call.Called, "the %s never returns", v.CallText(call))
 		case v.HasPassed(call.Start, limit) && !v.IsHeldUp(call):
-			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called, "the call did not return within %s, which is "+
-				"2 × (its wait + 1 s) + 4 × the client's longest timeout", trace.Span(limit))
+			v.Omit(rule.Returns, v.EventOf(&call.Called), call.Called,
+				"the call stayed open %s, but its limit is %s: 2 × %s + 2 s + %s", v.Lasted(call.Start),
+				trace.Span(limit), check.Limit("its wait", call.Wait), longestText(v, 4))
 		}
 	}
+}
+
+// deadlineText names the time by which a call with a deadline must return.
+func deadlineText(v *check.View, call *facts.Call) string {
+	if !v.HasSlack() {
+		return check.DeadlineText(call)
+	}
+	return check.DeadlineText(call) + " + " + check.Limit("the client's slack", v.Traits.Slack)
 }

@@ -4,7 +4,6 @@ import (
 	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/model/rule"
-	"ticketing/model/trace"
 )
 
 // This file checks that Close leaves no call or connection open (see rule closes in PROTOCOL.md). Close may wait for
@@ -30,7 +29,7 @@ func checkShutDown(v *check.View) {
 		switch call := &v.Calls[i]; {
 		case call.Tainted || !v.HasReacted(call.ChangedAt):
 		case !call.Release && isAfterClose(v, call):
-			omitReaction(v, rule.Closes, v.EventOf(&call.Called), v.Shutdown.Call,
+			omitReaction(v, rule.Closes, v.EventOf(&call.Called), call.Start, v.Shutdown.Call,
 				"the client is closed but did not reject the call immediately")
 		case isShutDown(v) && !v.IsHeldUp(call):
 			failShutDown(v, call.Called, "the "+v.CallText(call)+" is still pending")
@@ -53,7 +52,8 @@ func checkNoDialAfterClose(v *check.View) {
 // failShutDown reports a call or connection that is still open after Close returned. The left argument is the event
 // that started the call or connection.
 func failShutDown(v *check.View, left facts.EventRef, what string) {
-	v.Omit(rule.Closes, v.EventOf(&v.Shutdown.Call), left, "Close has returned, but %s", what)
+	v.Omit(rule.Closes, v.EventOf(&v.Shutdown.Call), left, "Close has returned, but %s%s", what,
+		slackText(v, v.Shutdown.ReturnedAt))
 }
 
 // checkCloseEnds requires Close to return within twice the client's longest timeout, not counting time during which
@@ -66,7 +66,7 @@ func checkCloseEnds(v *check.View) {
 	limit := 2 * v.Traits.LongestTimeout
 	ending := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.Down }) != nil
 	if !ending && v.HasReacted(v.EndedAt) && v.HasPassed(s.CalledAt, limit+v.BlockedSince(s.CalledAt)) {
-		v.Omit(rule.Closes, v.EventOf(&s.Call), s.Call,
-			"Close did not return within %s, twice the client's longest timeout", trace.Span(limit))
+		v.Omit(rule.Closes, v.EventOf(&s.Call), s.Call, "Close did not return %s, longer than %s",
+			v.Lasted(s.CalledAt), longestText(v, 2))
 	}
 }

@@ -10,8 +10,10 @@ const (
 	// FrameInterval is the time that pays for one extra frame on each connection.
 	FrameInterval = 50 * trace.Millisecond
 
-	framesPerCause = 4  // extra frames that a call, an orphan or a dial pays for
-	burstFrames    = 64 // extra frames that a client may always write in a burst
+	// FramesPerCause is the number of extra frames that a call, an orphan or a dial pays for.
+	FramesPerCause = 4
+
+	burstFrames = 64 // extra frames that a client may always write in a burst
 )
 
 // Traffic is a leaky bucket that bounds a client's extra frames: every frame except a request that the client has to
@@ -44,6 +46,10 @@ func (c *Client) isNeeded(e *trace.Event) bool {
 	return g.Delivered && !g.Released && !g.NotFound && (!g.Written || !c.IsInFlight(ReleaseOf(e)))
 }
 
+// Burst returns the number of extra frames that the client may write together. It grows with the number of concurrent
+// calls, because they may wait a long time and then all write their extra frames.
+func (c *Client) Burst() int { return burstFrames + FramesPerCause*c.MostCalls }
+
 // meterFrame accounts for the frame written in e and reports whether it exceeds the bound.
 func (c *Client) meterFrame(e *trace.Event) (excessive bool) {
 	t := &c.Traffic
@@ -63,8 +69,7 @@ func (c *Client) meterFrame(e *trace.Event) (excessive bool) {
 	}
 	t.Frames++
 
-	// Concurrent calls may wait a long time and then write all their extra frames together.
-	capacity := burstFrames + framesPerCause*c.MostCalls
+	capacity := c.Burst()
 	// The level may rise above the capacity, so that elapsed time pays for no frame of an ongoing flood.
 	t.level = min(t.level+1, capacity+burstFrames)
 	return t.level > capacity
@@ -75,16 +80,16 @@ func (c *Client) recordPayment(e *trace.Event) {
 	t := &c.Traffic
 	switch e.Kind {
 	case trace.AcquireCalled, trace.ReleaseCalled:
-		t.pay(framesPerCause)
+		t.pay(FramesPerCause)
 	case trace.DialStarted:
-		t.pay(framesPerCause + len(c.Calls)) // The client may resend a release whose reply it did not read.
+		t.pay(FramesPerCause + len(c.Calls)) // The client may resend a release whose reply it did not read.
 	case trace.OutcomeReached:
 		if call := c.Call; call != nil && !call.Release && call.NeedsRequest() && e.Outcome.InDoubt() {
 			t.buffered++
 		}
 	case trace.ReplyRead:
 		if _, isOrphan := c.OrphanOf(e); isOrphan {
-			t.pay(framesPerCause)
+			t.pay(FramesPerCause)
 		} else if isRejection(e) {
 			t.pay(1)
 		}

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/client/wire"
 	"ticketing/model/rule"
@@ -14,42 +15,57 @@ import (
 func checkCallLimits(v View) {
 	for i := range v.Calls {
 		call := &v.Calls[i]
-		if what, limit := passedLimit(v, call); what != "" && !call.Tainted && !awaitsWriteEnd(v, call) {
+		if limit, passed := passedLimit(v, call); passed && !call.Tainted && !awaitsWriteEnd(v, call) {
 			v.Omit(rule.Deadline, v.EventOf(&call.Called), call.Called,
-				"the call did not return within %s (%s from the start of the call)", what, trace.Span(max(0, limit)))
+				"the call stayed open %s, but its limit is %s: %s",
+				v.Lasted(call.Start), trace.Span(max(0, limit)), callLimitText(v, call))
 		}
 	}
 }
 
-// passedLimit returns the name and duration of a time limit that call has exceeded, or "", 0 if there is none. The
-// duration is measured from the start of the call.
-func passedLimit(v View, call *facts.Call) (what string, limit trace.Time) {
+// passedLimit reports whether call has exceeded a time limit. If so, it returns the limit, measured from the start of
+// the call.
+func passedLimit(v View, call *facts.Call) (limit trace.Time, passed bool) {
 	if !v.HasPassed(call.Start, min(v.Grace, v.ConnectTimeout)) {
-		return "", 0 // Fast path: not even the shortest limit has passed.
+		return 0, false // Fast path: not even the shortest limit has passed.
 	}
 	search := searchLimit(v, call, facts.CeilSeconds(call.Wait))
 	grace := graceAfter(v, call.WireWait)
 	switch {
 	case call.Stage == facts.Answered:
-		return "", 0
+		return 0, false
 	case call.Stage == facts.Queued:
-		what, limit = "its limit for finding a connection", search
+		limit = search
 	case call.Release:
-		what, limit = "its limit for finding a connection and getting the reply", search+grace+v.ReplyStallMax
+		limit = search + grace + v.ReplyStallMax
 	case call.Stage == facts.Awaiting && v.HasPassed(call.ReplyDue, grace):
-		return "its limit for the reply", call.ReplyDue.Reading + grace - call.Start.Reading
+		return call.ReplyDue.Reading + grace - call.Start.Reading, true
 	default:
 		// Allow an extra second, because the core rounds the remaining wait up to whole seconds and never sends 0.
-		what, limit = "its limit for the whole wait", search+trace.Second+grace
+		limit = search + trace.Second + grace
 		if call.Stage == facts.Writing {
 			limit += v.ReplyStallMax
 		}
 	}
 	// Two timers may run in sequence, so allow for a second rounding error.
-	if !v.HasPassed(call.Start, limit+facts.Resolution) {
-		return "", 0
+	return limit, v.HasPassed(call.Start, limit+facts.Resolution)
+}
+
+// callLimitText names the parts of the limit that passedLimit returned.
+func callLimitText(v View, call *facts.Call) string {
+	search := searchText(v, call, facts.CeilSeconds(call.Wait))
+	grace, stall := check.Limit("Grace", v.Grace), check.Limit("ReplyStallMax", v.ReplyStallMax)
+	switch {
+	case call.Stage == facts.Queued:
+		return search + " for finding a connection"
+	case call.Release:
+		return search + " + " + grace + " + " + stall
+	case call.Stage == facts.Writing:
+		return search + " + a second for rounding + " + grace + " + " + stall
+	case v.HasPassed(call.ReplyDue, graceAfter(v, call.WireWait)):
+		return "the time until its request was written + " + replyLimitText(v, call.WireWait)
 	}
-	return what, limit
+	return search + " + a second for rounding + " + grace
 }
 
 // searchLimit returns how long call may spend finding a connection, given its wait.
@@ -58,6 +74,22 @@ func searchLimit(v View, call *facts.Call, wait trace.Time) trace.Time {
 		return v.ConnectTimeout
 	}
 	return max(wait, v.ConnectTimeout)
+}
+
+// searchText names the limit that searchLimit returns.
+func searchText(v View, call *facts.Call, wait trace.Time) string {
+	if searchLimit(v, call, wait) == v.ConnectTimeout {
+		return check.Limit("ConnectTimeout", v.ConnectTimeout)
+	}
+	return check.Limit("its wait", wait)
+}
+
+// replyLimitText names the time after which the reply to a request with the given wait is overdue.
+func replyLimitText(v View, wait trace.Time) string {
+	if wait == 0 {
+		return check.Limit("Grace", v.Grace)
+	}
+	return check.Limit("the request's wait", wait) + " + " + check.Limit("Grace", v.Grace)
 }
 
 // awaitsWriteEnd reports whether call's request may be part of a pending write on a closed connection. The core cannot
@@ -83,6 +115,22 @@ func mayHaveTimedOut(v View, call *facts.Call) bool {
 	return searches && v.MayHavePassed(call.Start, searchLimit(v, call, call.Wait))
 }
 
+// timeoutsText describes how far call is from each timeout that mayHaveTimedOut considers.
+func timeoutsText(v View, call *facts.Call) string {
+	text := "the call began " + v.Ago(call.Start)
+	if call.Deadline != facts.Never {
+		text += ", with " + check.DeadlineText(call)
+	}
+	if call.Stage == facts.Queued || call.Release {
+		text += ", and may look for a connection for " + searchText(v, call, call.Wait)
+	}
+	if call.Stage != facts.Queued && call.ReplyDue != facts.Never {
+		text += "; its request was written " + v.Ago(call.ReplyDue.Add(-call.WireWait)) +
+			", and the reply is overdue only after " + replyLimitText(v, call.WireWait)
+	}
+	return text
+}
+
 // checkWait verifies the wait time in an acquire frame. Normally this is the caller's remaining wait, rounded up to
 // whole seconds. If the caller has a deadline, the wait is capped so that it ends at least one grace period before the
 // deadline, leaving time for the reply to arrive. In either case, the wait is at least one second.
@@ -104,9 +152,13 @@ func checkWait(v View) {
 		if wait > most {
 			others = rule.Deadline.Set() // An acquire asks only for its remaining wait.
 		}
+		var deadline string
+		if call.Deadline != facts.Never {
+			deadline = ", which must end " + check.Limit("Grace", v.Grace) + " before " + check.DeadlineText(call)
+		}
 		v.FailAll(rule.Seconds, others, call.Called,
-			"the caller asked for a wait of %s, %s ago, so the frame must say %s",
-			trace.Span(call.Wait), trace.Span(v.Highest-call.Start.Reading), trace.Span(least))
+			"%s, the caller asked for a wait of %s%s, so the frame must say %s, not %s",
+			v.Ago(call.Start), trace.Span(call.Wait), deadline, trace.Span(least), trace.Span(wait))
 	}
 }
 

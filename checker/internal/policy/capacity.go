@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"fmt"
 	"slices"
 
 	"ticketing/checker/internal/facts"
@@ -86,13 +87,17 @@ func checkAcquireFits(v View, call *facts.Call) {
 	}
 }
 
-// isOver reports whether one more call could put the core over the given limit. It counts releases if release is true,
-// and acquires otherwise. The count includes both open calls and unanswered requests whose callers gave up.
+// isOver reports whether one more call could put the core over the given limit; see loadOf.
 func isOver(v View, release bool, limit int) bool {
 	if len(v.Calls)+len(v.Requests) < limit {
 		return false // Fast path: both kinds combined are under the limit.
 	}
-	load := 0
+	return loadOf(v, release) >= limit
+}
+
+// loadOf returns an upper bound on the core's releases if release is true, and on its acquires otherwise. It counts
+// both open calls and unanswered requests whose callers gave up.
+func loadOf(v View, release bool) (load int) {
 	for i := range v.Calls {
 		if v.Calls[i].Release == release {
 			load++
@@ -104,7 +109,23 @@ func isOver(v View, release bool, limit int) bool {
 			load++
 		}
 	}
-	return load >= limit
+	return load
+}
+
+// roomText explains why the core has capacity for call, which is open.
+func (k *capacity) roomText(v View, call *facts.Call) string {
+	switch {
+	case call.Start.Step != v.Step:
+		return "the core accepted the call " + v.Ago(call.Start) + ", so it had capacity for it"
+	case slices.Contains(k.reserved.calls, call.Op):
+		return fmt.Sprintf("the call's grant reserved capacity for it: the number of other held grants is at most "+
+			"%d, and MaxHeld is %d", k.reserved.held, v.MaxHeld)
+	case call.Release:
+		return fmt.Sprintf("with this call, the number of releases without a reservation is at most %d, and "+
+			"MaxReleases is %d", loadOf(v, true)-len(k.reserved.calls), v.MaxReleases)
+	}
+	return fmt.Sprintf("with this call, the number of acquires is at most %d, and MaxAcquires is %d",
+		loadOf(v, false), v.MaxAcquires)
 }
 
 // add records that the core reserved capacity to release a new grant. If there are more than MaxHeld reservations, the

@@ -27,26 +27,25 @@ func checkFailure(v View, k *Checks) {
 	}
 	switch {
 	case e.Outcome == trace.NotSent && e.Cause == trace.CauseNone:
-		v.Fail(rule.Causes, call.Called, "the core reported no cause")
+		v.Fail(rule.Causes, call.Called, "the core reported no cause for this call")
 	case e.Cause == trace.CauseFull && !k.capacity.mayBeFull(call):
-		v.FailAll(rule.OwnCapacity, rule.Causes.Set(), call.Called, "the core has capacity for the call")
+		v.FailAll(rule.OwnCapacity, rule.Causes.Set(), call.Called, "%s", k.capacity.roomText(v, call))
 	case e.Cause == trace.CauseDeadline && !mayHaveTimedOut(v, call):
-		v.FailAll(rule.Causes, rule.Deadline.Set(), call.Called,
-			"neither the caller's deadline nor any of the core's time limits has passed")
+		v.FailAll(rule.Causes, rule.Deadline.Set(), call.Called, "no time limit has passed: %s",
+			timeoutsText(v, call))
 	case mayFail(v, k):
 	case call.Stage == facts.Answered:
 		v.Fail(rule.Causes, call.Reply, "the core ignored %v, although nothing went wrong", call.Reply)
 	case call.Stage == facts.Queued:
-		v.Fail(rule.Causes, call.Called, "the call was not cancelled, the core has capacity, it waited only %s "+
-			"of the %s allowed for finding a connection, and %d of the %d nodes refused the secret",
-			trace.Span(v.Highest-call.Start.Reading), trace.Span(searchLimit(v, call, call.Wait)),
-			k.refusals.count(), v.Nodes)
+		v.Fail(rule.Causes, call.Called, "%s; it was not cancelled, the core has capacity, and %d of the %d nodes "+
+			"refused the secret", timeoutsText(v, call), k.refusals.count(), v.Nodes)
 	default:
 		v.Fail(rule.Causes, facts.RefOfKind(trace.FrameWritten),
-			"the call was not cancelled, its connection is up, and its reply is not overdue")
+			"the request's connection is up, the call was not cancelled, and no time limit has passed: %s",
+			timeoutsText(v, call))
 	}
 	if e.Cause == trace.CauseRefused && k.refusals.count() == 0 {
-		v.Fail(rule.Causes, call.Called, "the reported cause is wrong: no node is refusing the secret")
+		v.Fail(rule.Causes, call.Called, "the reported cause of this call is wrong: no node is refusing the secret")
 	}
 }
 
@@ -145,18 +144,16 @@ func checkClose(v View, k *Checks) {
 		return
 	}
 
-	const note = "nothing on it has failed, been cancelled, or exceeded a connection time limit"
-	if v.Input.Conn == conn.ID {
-		v.Fail(rule.Causes, v.Input.EventRef, "%v does not justify closing the connection, and %s",
-			v.Input.EventRef, note)
-		return
-	}
 	user := facts.First(v.Calls, func(call *facts.Call) bool { return call.NeedsRequest() || call.WaitsOn(conn.ID) })
-	if user != nil {
+	switch {
+	case v.Input.Conn == conn.ID:
+		v.Fail(rule.Causes, v.Input.EventRef, "%v does not justify closing the connection, and %s",
+			v.Input.EventRef, healthText(v, conn))
+	case user != nil:
 		f := check.NewFailure(v.Event, rule.Causes.String(), conn.Dial.Kind,
-			"the "+v.CallText(user)+" needs it, and "+note)
+			"the "+v.CallText(user)+" needs it, and "+healthText(v, conn))
 		f.Call, f.Rules = user.Op, runningLimits(v, conn)
-		v.Report(rule.Causes, f, conn.Dial.Step)
+		v.Report(rule.Causes, f, conn.Dial)
 	}
 }
 

@@ -3,6 +3,7 @@ package policy
 import (
 	"slices"
 
+	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/client/demux"
 	"ticketing/client/wire"
@@ -107,6 +108,14 @@ func shortest(v View, backoff trace.Time) trace.Time {
 	return backoff
 }
 
+// shortestName names the duration that shortest returns for the named backoff.
+func shortestName(v View, name string) string {
+	if v.Jitter != 0 {
+		return "half of " + name
+	}
+	return name
+}
+
 // capsOf returns the lowest and highest of the core's backoff caps. The highest is at least DialSpacing.
 func capsOf(o *demux.Options) (least, most trace.Time) {
 	b := &o.Backoff
@@ -118,36 +127,38 @@ func capsOf(o *demux.Options) (least, most trace.Time) {
 type backoff struct {
 	until facts.Moment
 	span  trace.Time     `state:"report"`
+	name  string         `state:"report"` // the option that span comes from
 	error facts.EventRef `state:"report"`
 }
 
 func (k *backoff) observe(v View) {
 	switch e := v.Event; {
 	case e.Kind == trace.ReplyRead && e.Frame == wire.OpError && mustRead(v, v.Conn):
-		span := shortest(v, baseOf(v, facts.ErrorCode(e)))
-		*k = backoff{until: v.Now().Add(span), span: span, error: facts.RefTo(e)}
+		name, base := baseOf(v, facts.ErrorCode(e))
+		span := shortest(v, base)
+		*k = backoff{until: v.Now().Add(span), span: span, name: name, error: facts.RefTo(e)}
 		if span > 0 {
 			v.Exercise(rule.Pacing)
 		}
 	case mayMissInput(v) && k.error.Step == e.Step:
 		*k = backoff{}
 	case e.Kind == trace.DialStarted && !v.MayHavePassed(k.until, 0):
-		v.Fail(rule.Pacing, k.error, "the core dialed %s after %v, which requires a backoff of %s",
-			trace.Span(v.Highest-k.until.Reading+k.span), k.error, trace.Span(k.span))
+		v.Fail(rule.Pacing, k.error, "the core dialed %s after %v, but must wait at least %s",
+			trace.Span(v.Highest-k.until.Reading+k.span), k.error, check.Limit(shortestName(v, k.name), k.span))
 	}
 }
 
-// baseOf returns the initial backoff for an error code, or 0 if the code is unknown.
-func baseOf(v View, code string) trace.Time {
+// baseOf returns the name and value of the initial backoff for an error code. The value is 0 if the code is unknown.
+func baseOf(v View, code string) (name string, base trace.Time) {
 	switch code {
 	case wire03.CodeNoLeader:
-		return v.Backoff.NoLeader.Base
+		return "Backoff.NoLeader.Base", v.Backoff.NoLeader.Base
 	case wire03.CodeNotActive:
-		return v.Backoff.NotActive.Base
+		return "Backoff.NotActive.Base", v.Backoff.NotActive.Base
 	case wire03.CodeAuthFailed:
-		return v.Backoff.Auth.Base
+		return "Backoff.Auth.Base", v.Backoff.Auth.Base
 	}
-	return 0
+	return "", 0
 }
 
 func (k *backoff) encode(e *facts.Encoder) { e.Timer(k.until, 0) }
@@ -178,9 +189,13 @@ func (k *pace) observe(v View, cause *closeCause) {
 		k.paidBy = max(k.paidBy, v.Highest) + every
 		if k.paidBy-v.Highest > dialBurst*every {
 			k.paidBy = 0
-			v.Fail(rule.Pacing, facts.RefOfKind(trace.DialStarted),
-				"no node is serving the core, and it is %d dials ahead of the allowed rate of one per %s",
-				dialBurst, trace.Span(every))
+			name := shortestName(v, "the lowest backoff Cap")
+			if every == v.DialSpacing {
+				name = "DialSpacing"
+			}
+			v.Fail(rule.Pacing, facts.RefOfKind(trace.DialStarted), "no dial has reached a node that serves the core, "+
+				"and it is now %d dials ahead of the allowed rate of one per %s; it may be %d ahead",
+				dialBurst+1, check.Limit(name, every), dialBurst)
 		}
 	}
 }
@@ -193,7 +208,8 @@ func isLeftByCaller(v View, cause *closeCause) bool {
 // checkDialNeeded reports a dial by a core that has nothing to send.
 func checkDialNeeded(v View, l *lane) {
 	if len(v.Calls) == 0 && len(l.orphans) == 0 {
-		v.Fail(rule.Pacing, facts.RefOfKind(trace.OutcomeReached), "the core has no call and no orphan to release")
+		v.Fail(rule.Pacing, facts.RefOfKind(trace.OutcomeReached),
+			"all of the core's calls have ended, and it has no orphan to release")
 	}
 }
 
@@ -209,7 +225,7 @@ func checkDials(v View, l *lane) {
 	for i := range v.Calls {
 		if call := &v.Calls[i]; call.NeedsRequest() && !call.Tainted && v.HasPassed(call.Start, longest) {
 			v.Omit(rule.Pacing, v.EventOf(&call.Called), facts.RefOfKind(trace.DialStarted),
-				"the core has no connection but did not dial within its longest backoff of %s", trace.Span(longest))
+				"the core had no connection and did not dial %s", idleText(v, facts.Later(v.EndedAt, call.Start)))
 		}
 	}
 
@@ -218,9 +234,19 @@ func checkDials(v View, l *lane) {
 	for i := range l.orphans {
 		o := &l.orphans[i]
 		if o.required && !v.MayHavePassed(o.arrivedAt, v.LaneTimeout+overdueFor) {
-			l.omit(v, o, "the core did not dial to release it")
+			l.omit(v, o, "the core did not dial to release it "+idleText(v, v.EndedAt))
 		}
 	}
+}
+
+// idleText compares the time since m with the longest time that the core may wait before it dials.
+func idleText(v View, m facts.Moment) string {
+	name := "its highest backoff Cap"
+	_, longest := capsOf(v.Options)
+	if longest == v.DialSpacing {
+		name = "DialSpacing"
+	}
+	return v.Lasted(m) + ", longer than " + check.Limit(name, longest)
 }
 
 // encodeDials encodes the timer that checkDials uses.
@@ -256,9 +282,9 @@ func (k *search) observe(v View, cause *closeCause) {
 	}
 
 	k.attempts++
-	if k.attempts > 2*len(v.View.Addrs)+4 {
-		v.Fail(rule.Proven, conn.Dial,
-			"the leader is reachable, but the last %d connections all went to other nodes", k.attempts)
+	if limit := 2*len(v.View.Addrs) + 4; k.attempts > limit {
+		v.Fail(rule.Proven, conn.Dial, "the leader is reachable, but the last %d dials all went to other nodes; "+
+			"the limit is %d, which is 2 for each address + 4", k.attempts, limit)
 		*k = search{}
 	}
 }

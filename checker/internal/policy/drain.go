@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -55,17 +56,18 @@ func checkDrained(v View, l *lane, p *promises) {
 	if hasStopped(v) {
 		return
 	}
-	const note = "Close stopped waiting although %s; it may wait up to %s"
+	fail := func(left facts.EventRef, what string) {
+		v.Fail(rule.ShutDown, left, "%s, but Close stopped waiting after %s of its %s", what,
+			trace.Span(v.Highest-v.Shutdown.CalledAt.Reading), check.Limit("CloseGrace", v.CloseGrace))
+	}
 	if req := requestToDrain(v); req != nil && !v.FindConn(req.Conn).Tainted {
-		v.Fail(rule.ShutDown, req.Frame, note, "a request is unanswered", trace.Span(v.CloseGrace))
+		fail(req.Frame, "this request is unanswered")
 	}
 	if o := l.due(v); o != nil {
-		what := "the release of " + grantText(o.MatchKey) + ", which no caller received, is unanswered"
-		v.Fail(rule.ShutDown, o.delivery, note, what, trace.Span(v.CloseGrace))
+		fail(o.delivery, "no caller received the grant of "+grantText(o.MatchKey)+", and its release is unanswered")
 	}
 	if g := p.outstanding(); g != nil {
-		what := "a caller has promised to release " + grantText(g.MatchKey)
-		v.Fail(rule.ShutDown, v.Shutdown.Call, note, what, trace.Span(v.CloseGrace))
+		fail(v.Shutdown.Call, "Close must wait for a caller that has promised to release "+grantText(g.MatchKey))
 	}
 }
 
@@ -88,7 +90,8 @@ func (k *drain) observe(v View, l *lane, p *promises) {
 		checkDrained(v, l, p)
 	case e.Outcome == trace.Granted && call != nil && !call.Tainted:
 		// The caller might be unable to release the grant once the client is closed.
-		v.Fail(rule.ShutDown, v.Shutdown.Call, "the grant arrived after Close, so the core must release it instead")
+		v.Fail(rule.ShutDown, v.Shutdown.Call,
+			"Close was called before the grant arrived, so the core must release it instead")
 	}
 }
 
@@ -136,7 +139,9 @@ func (k *drain) checkTimers(v View) {
 			v.HasPassed(facts.Later(silentSince(v, conn), req.WrittenAt), closeStall(v))
 	})
 	if stalled != nil && !conn.Tainted && !hasStopped(v) {
-		failKept(v, rule.ShutDown, &stalled.Frame, "during Close, the reply", closeStall(v))
+		silence := v.Lasted(facts.Later(silentSince(v, conn), stalled.WrittenAt))
+		failKept(v, rule.ShutDown, &stalled.Frame, "during Close, the node was silent "+silence,
+			check.Limit("a third of CloseGrace", closeStall(v)))
 	}
 }
 
@@ -144,7 +149,8 @@ func (k *drain) checkTimers(v View) {
 // the transport has torn down every connection. conn is the current connection, or nil.
 func (k *drain) checkEnded(v View, conn *facts.Conn) {
 	fail := func(left facts.EventRef, what string) {
-		over := "Close's grace period of " + trace.Span(v.CloseGrace) + " has expired"
+		over := "Close went on " + v.Lasted(v.Shutdown.CalledAt) + ", longer than " +
+			check.Limit("CloseGrace", v.CloseGrace)
 		if k.done {
 			over = "Close has no release to wait for"
 		}

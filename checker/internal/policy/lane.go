@@ -3,6 +3,7 @@ package policy
 import (
 	"slices"
 
+	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/client/demux"
 	"ticketing/client/wire"
@@ -119,7 +120,8 @@ func (k *lane) checkWrite(v View) {
 		}
 	}
 	if inFlight >= v.MaxLane && !v.GrantOf(own.MatchKey).ReleaseCalled && mustRead(v, v.Conn) {
-		v.Fail(rule.LaneEnd, own.delivery, "the release lane is already at its capacity of %d", v.MaxLane)
+		v.Fail(rule.LaneEnd, own.delivery, "with this orphan, %d orphan releases are in flight, but MaxLane is %d",
+			inFlight+1, v.MaxLane)
 	}
 }
 
@@ -131,7 +133,8 @@ func (k *lane) check(v View) {
 	}
 	idle := isIdle(v, current(v))
 	if o := k.due(v); o != nil && idle {
-		k.omit(v, o, "the core did not release it")
+		k.omit(v, o, "the core did not release it immediately, although the connection is idle; the grant arrived "+
+			v.Ago(o.arrivedAt)+", and may be dropped only after "+check.Limit("LaneTimeout", v.LaneTimeout))
 	}
 
 	// After a backward clock jump, don't expire orphans until the clock catches up. The core's time may lag behind

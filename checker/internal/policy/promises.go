@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -39,7 +40,8 @@ func (k *promises) observe(v View) {
 		k.end(call.MatchKey)
 	case e.Op == k.awaited && e.Cause == trace.CauseClosed && !hasStopped(v):
 		v.Fail(rule.ShutDown, call.Called,
-			"Close was waiting for a promised release, so it must accept releases for %s", trace.Span(v.CloseGrace))
+			"this call came while Close was waiting for a promised release; Close began %s, and must accept "+
+				"releases for %s", v.Ago(v.Shutdown.CalledAt), check.Limit("CloseGrace", v.CloseGrace))
 	}
 }
 

@@ -59,7 +59,8 @@ func checkAttempts(v View) {
 	sent := facts.RefOfKind(trace.FrameSent)
 	switch resent := e.Cause == trace.CauseResent; {
 	case e.Attempts != call.Attempts:
-		v.Fail(rule.ResentN, sent, "the core reports %d attempts, but the trace shows %d", e.Attempts, call.Attempts)
+		v.Fail(rule.ResentN, sent, "the core's count of attempts is %d, but the trace shows %d",
+			e.Attempts, call.Attempts)
 	case e.Outcome == trace.NotFound && resent != (call.Attempts > 1):
 		v.Fail(rule.ResentN, sent, "the release was sent %d times, and NotFound must be marked as resent "+
 			"if and only if it was sent more than once", call.Attempts)

@@ -71,10 +71,10 @@ func (k *unreleased) checkClose(v View) {
 	left := facts.First(k.grants, func(g *facts.Entry[bool]) bool { return g.Value })
 	switch reported := v.Event.Cause == trace.CauseUnreleased; {
 	case !reported && left != nil:
-		v.Fail(rule.ShutDown, facts.RefOfKind(trace.CloseCalled),
-			"Close reported no error, but the outstanding release of %s was never answered", grantText(left.MatchKey))
+		v.FailAlone(rule.ShutDown, 0, trace.CloseCalled,
+			"Close reported no error, but the outstanding release of "+grantText(left.MatchKey)+" was never answered")
 	case reported && len(k.grants) == 0 && !k.copied:
-		v.Fail(rule.ShutDown, facts.RefOfKind(trace.ReplyRead),
+		v.FailAlone(rule.ShutDown, 0, trace.ReplyRead,
 			"Close reported an abandoned release, but every outstanding release was answered")
 	}
 }

@@ -50,7 +50,7 @@ func checkAdmitted(v View) {
 	v.Exercise(rule.Order)
 	v.Exercise(rule.Handshake)
 	if !v.Conn.Admitted && !v.Conn.Tainted {
-		v.Fail(rule.Handshake, v.Conn.Dial, "the node has not answered a leader check")
+		v.Fail(rule.Handshake, v.Conn.Dial, "since the dial, the node has not answered a leader check")
 	}
 }
 
@@ -107,7 +107,8 @@ func (k *recheck) checkTimers(v View) {
 	})
 	if overdue != nil {
 		v.Omit(rule.Overdue, v.EventOf(&overdue.Frame), conn.Dial,
-			"its reply is overdue, but the core sent no leader check")
+			"the request went unanswered %s, longer than %s, but the core sent no leader check",
+			v.Lasted(overdue.WrittenAt), replyLimitText(v, overdue.Wait))
 	}
 }
 

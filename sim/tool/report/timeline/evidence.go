@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ticketing/checker"
+	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/property"
@@ -24,9 +25,9 @@ func (r *Recorder) explain(res *sim.Result) {
 	r.markExcerpt(res)
 }
 
-// plainEvidence builds the evidence for a failure that has a description but no specific event. It links the first line
-// of the description to the most likely event (see locate). If the client read several replies together, we include
-// them all, since any one could be the cause.
+// plainEvidence builds the evidence for a failure that has a description but no specific event. The description is
+// followed by the most likely events (see locate). If the client read several replies together, we include them all,
+// since any one could be the cause.
 func (r *Recorder) plainEvidence(res *sim.Result) (evidence []Evidence) {
 	for _, text := range res.Evidence {
 		evidence = append(evidence, Evidence{Text: text})
@@ -35,9 +36,7 @@ func (r *Recorder) plainEvidence(res *sim.Result) (evidence []Evidence) {
 		return nil
 	}
 
-	events := r.locate(res)
-	evidence[0].Event = events[0]
-	for _, n := range events[1:] {
+	for _, n := range normalize(r.locate(res)) {
 		evidence = append(evidence, Evidence{Text: r.event(n).Text, Event: n})
 	}
 	return evidence
@@ -167,18 +166,28 @@ func (r *Recorder) fateOf(call int) []int {
 
 // findRelated finds the earlier event that a failure refers to and returns its number, or 0 if there is none.
 //
-// The failure records only the event's kind and possibly its step, so there may be several candidates. A direct cause
-// of e is the best match. The next best is the latest candidate that has a field in common with e. Fields are tried in
-// this order: owner, token, operation, connection, key, client.
+// If the failure records only the event's kind, there may be several candidates. A direct cause of e is the best match.
+// The next best is the latest candidate that has a field in common with e. Fields are tried in this order: owner,
+// token, operation, connection, key, client.
 func (r *Recorder) findRelated(e *Event, f *trace.Failure) int {
+	switch {
+	case f.Call != 0: // The note is about this call, whatever kind of event the failure's ID names.
+		return r.findCall(e.N, f.Clients[0], f.Call)
+	case f.RelatedEvent != nil:
+		return r.findLast(r.index.count, func(o *trace.Event) bool { return sameEvent(o, f.RelatedEvent) })
+	}
+
 	described := func(o *trace.Event) bool {
 		if o.Kind.OfClient() && e.raw.Kind.OfClient() && o.Client != e.raw.Client {
 			return false // A client is not responsible for another client's events.
 		}
-		if o.LeaderCheck && f.RelatedStep == 0 && e.Lock != "" && !f.Omission {
+		if o.LeaderCheck && e.Lock != "" && !f.Omission {
 			return false // A leader check is unrelated to any lock.
 		}
-		return o.Kind == f.Related && (f.RelatedStep == 0 || o.Step == f.RelatedStep)
+		if e.raw.Kind == trace.OutcomeReached && o.Kind.OfFrame() && !f.Omission && !r.isRequestOf(o, e) {
+			return false // A note about an outcome can only mean that call's own request.
+		}
+		return o.Kind == f.Related
 	}
 	for _, n := range e.Causes {
 		if described(&r.event(n).raw) {
@@ -201,6 +210,25 @@ func (r *Recorder) findRelated(e *Event, f *trace.Failure) int {
 		}
 	}
 	return 0
+}
+
+// isRequestOf reports whether frame belongs to the call that ended with the given outcome.
+func (r *Recorder) isRequestOf(frame *trace.Event, outcome *Event) bool {
+	n := r.findCall(outcome.N, outcome.raw.Client, outcome.raw.Op)
+	if n == 0 {
+		return false
+	}
+	call := &r.event(n).raw
+	if call.Kind == trace.ReleaseCalled { // Several releases of a grant can share one request.
+		return frame.Frame == wire.OpRelease && frame.Token == call.Token
+	}
+	return frame.Op == call.Op && frame.Step >= call.Step
+}
+
+// findCall returns the number of the event that began a call, or 0. Operation IDs are reused, so it picks the client's
+// latest matching call up to and including event number last.
+func (r *Recorder) findCall(last int, client int16, op trace.OpID) int {
+	return r.findLast(last, func(e *trace.Event) bool { return isCall(e.Kind) && e.Client == client && e.Op == op })
 }
 
 // findLast returns the number of the latest matching event up to and including number last, or 0.

@@ -156,11 +156,54 @@ func TestReplyToAnother(t *testing.T) {
 		r.observe(e)
 	}
 	f := &trace.Failure{
-		Property: "match", Event: r.event(4).raw, Related: trace.ReplyRead, RelatedStep: 1, Notes: []string{"no match"},
+		Property: "match", Event: r.event(4).raw, Related: trace.ReplyRead, RelatedEvent: &r.event(3).raw,
+		Notes: []string{"no match"},
 	}
 	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: "match", Failure: f})
 	require.Equal(t, 3, s.Evidence[1].Event)
 	require.NotNil(t, s.Run.Locks) // the page reads a list, even an empty one
+}
+
+// A note about a call marks that call, although the failure's ID names a dial. The excerpt also shows the acquire
+// behind the release.
+func TestNoteMarksItsCall(t *testing.T) {
+	r := NewRecorder(nil)
+	for step, e := range []trace.Event{
+		{Kind: trace.DialStarted, Conn: 1},
+		{Kind: trace.AcquireCalled, Op: 1},
+		{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Granted, Token: 7},
+		{Kind: trace.ReleaseCalled, Op: 2, Token: 7},
+		{Kind: trace.ConnClosed, Conn: 1},
+	} {
+		e.Step = int64(step + 1)
+		r.observe(e)
+	}
+	f := &trace.Failure{
+		Property: "causes", Event: r.event(5).raw, Related: trace.DialStarted, RelatedEvent: &r.event(1).raw,
+		Call: 2, Clients: []int16{0}, Notes: []string{"the release needs it"},
+	}
+	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: "causes", Failure: f, Step: 5})
+	require.Equal(t, Evidence{Text: "the release needs it", Event: 4}, s.Evidence[1])
+	require.True(t, r.event(2).Causal)
+}
+
+// Of several replies in one read, the note marks the one that it quotes.
+func TestNoteMarksItsReply(t *testing.T) {
+	r := NewRecorder(nil)
+	for _, e := range []trace.Event{
+		{Kind: trace.ReplyRead, Frame: wire.OpGranted, Conn: 1, Offset: 10, Token: 7},
+		{Kind: trace.ReplyRead, Frame: wire.OpGranted, Conn: 1, Offset: 20, Token: 8},
+		{Kind: trace.ConnClosed, Conn: 1},
+	} {
+		e.Step = 1
+		r.observe(e)
+	}
+	f := &trace.Failure{
+		Property: "causes", Event: r.event(3).raw, Related: trace.ReplyRead, RelatedEvent: &r.event(1).raw,
+		Notes: []string{"the grant of token 7 does not justify that"},
+	}
+	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: "causes", Failure: f, Step: 1})
+	require.Equal(t, 1, s.Evidence[1].Event)
 }
 
 func TestCallThatNeverReturns(t *testing.T) {

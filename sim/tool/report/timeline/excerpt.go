@@ -20,7 +20,8 @@ const contextMax = 24
 //   - the start and end of each connection these events used, and the reason it ended;
 //   - the faults that affected any of the above;
 //   - the client's most recent goroutine preemptions;
-//   - the client's other recent events leading up to the violation.
+//   - the client's other recent events leading up to the violation;
+//   - for each of these releases, the call that acquired the lock.
 //
 // Events after the violation are marked only if they show how one of those acquires or grants ended.
 func (r *Recorder) markExcerpt(res *sim.Result) {
@@ -64,11 +65,23 @@ func (r *Recorder) markExcerpt(res *sim.Result) {
 	markFaultsInStep(events, waits)
 	r.markFaultsOnWire(events, waits)
 	markSwitches(events, cited)
+	r.markAcquiresOfReleases(events)
 
 	for _, e := range all[len(events):] {
 		returns := e.raw.Kind == trace.OutcomeReached && lifecycles{acquire: e.lifecycles.acquire}.implicated()
 		if returns || e.raw.Kind == trace.LockFreed && e.lifecycles.implicated() {
 			e.Causal = true
+		}
+	}
+}
+
+// markAcquiresOfReleases adds the acquire behind each Release call in the excerpt, so that no caller appears to release
+// a lock that it never got.
+func (r *Recorder) markAcquiresOfReleases(events []*Event) {
+	for _, e := range events {
+		if e.Causal && e.raw.Kind == trace.ReleaseCalled && len(e.Causes) > 0 {
+			granted := r.event(e.Causes[0])
+			r.mark(granted.N, r.findCall(granted.N, granted.raw.Client, granted.raw.Op))
 		}
 	}
 }
@@ -128,10 +141,10 @@ func (r *Recorder) implicateLifecycles(events, cited []*Event, f *trace.Failure)
 			related = e.Causes
 		}
 		for _, n := range related {
-			// If f.RelatedStep is unset, findRelated had to guess and may have picked an event from the wrong call. In
+			// If f.RelatedEvent is nil, findRelated had to guess and may have picked an event from the wrong call. In
 			// that case, accept a client event only if it has the same owner as the offending event.
 			o := r.event(n)
-			if f == nil || f.RelatedStep != 0 || o.Node != "" || o.Owner != "" && o.Owner == first.Owner {
+			if f == nil || f.RelatedEvent != nil || o.Node != "" || o.Owner != "" && o.Owner == first.Owner {
 				o.lifecycles.implicate()
 			}
 		}
@@ -155,11 +168,9 @@ func (r *Recorder) implicateLifecycles(events, cited []*Event, f *trace.Failure)
 	}
 }
 
-// implicateCall flags a call as involved in the violation. It does nothing if op is 0. Operation IDs are reused, so we
-// pick the client's latest matching call, searching backward from the given event number.
+// implicateCall flags a call as involved in the violation; see findCall. It does nothing if op is 0.
 func (r *Recorder) implicateCall(last int, client int16, op trace.OpID) {
-	n := r.findLast(last, func(e *trace.Event) bool { return isCall(e.Kind) && e.Client == client && e.Op == op })
-	if op != 0 && n > 0 {
+	if n := r.findCall(last, client, op); op != 0 && n > 0 {
 		r.event(n).lifecycles.implicate()
 	}
 }

@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -155,7 +156,9 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		Summary:    res.Summary,
 		Parameters: r.header.Parameters,
 	}
-	if !scenario.IsScope(res.Scenario) {
+	if res.ShrunkFrom != "" {
+		t.Run.Origin = fmt.Sprintf("seed %d of %s", res.Seed, res.ShrunkFrom)
+	} else if !scenario.IsScope(res.Scenario) {
 		t.Run.Seed = strconv.FormatUint(res.Seed, 10)
 	}
 	if res.Steps > StepsMax && len(r.recent) > 0 {
@@ -324,7 +327,7 @@ func (r *Recorder) matters(e *trace.Event, c *Connection) bool {
 	if e.Client != f.Event.Client {
 		return false
 	}
-	related := e.Step == f.RelatedStep && e.Kind == f.Related
+	related := f.RelatedEvent != nil && sameEvent(e, f.RelatedEvent)
 	return related || sameEvent(e, &f.Event) || canMislead && (e.Step == res.Step || e.Step == f.Event.Step)
 }
 

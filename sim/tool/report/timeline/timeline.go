@@ -55,7 +55,8 @@ type Timeline struct {
 // Run identifies a run and gives its verdict.
 type Run struct {
 	Version int    `json:"version"`
-	Seed    string `json:"seed,omitempty"` // empty for model checker runs
+	Seed    string `json:"seed,omitempty"`   // empty for model checker runs, and if Origin is set
+	Origin  string `json:"origin,omitempty"` // such as "seed 7 of swarm", if the shrinker changed the scenario
 	sim.Spec
 	Verdict   string   `json:"verdict"`             // see sim.Verdict
 	Property  string   `json:"property,omitempty"`  // ID of the violated property
