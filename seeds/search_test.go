@@ -36,7 +36,7 @@ func newObserver() *observer {
 
 // check returns an error unless the latest run reached the goal want.
 func (o *observer) check(want goal) error {
-	hits := o.runner.TakeProbes()
+	hits, _ := o.runner.TakeProbes()
 	for _, probe := range want.probes {
 		if hits[probe] == 0 {
 			return fmt.Errorf("the run misses probe %s", probe)

@@ -137,7 +137,7 @@ func TestSelectedRuleFailsUnderAnotherName(t *testing.T) {
 		return res.Property == "ends-sent"
 	})
 	require.Contains(t, res.Evidence, "this is also a violation of not-sent")
-	require.Equal(t, []string{"not-sent"}, res.Summary.Scorecard.With(summary.Broken))
+	require.Equal(t, []string{"not-sent"}, res.Summary.Scorecard.With(summary.Broken, rule.OfContract))
 }
 
 func TestCheckMustApplyToTheClient(t *testing.T) {

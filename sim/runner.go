@@ -53,8 +53,9 @@ type Runner struct {
 	effects   summary.EffectCounter
 	checker   *checker.Checker
 	source    choice.Seeded
-	probes    probe.Counts // probe hits in the current run
-	allProbes probe.Counts // probe hits in all runs completed since the last TakeProbes call
+	probes    probe.Counts     // probe hits in the current run
+	allProbes probe.Counts     // probe hits in all runs completed since the last TakeProbes call
+	examples  summary.Examples // the best of those runs for each probe
 
 	// Snapshots of the history and score, taken when the server first breaks an assumption.
 	honest      recorder.Recorder
@@ -131,8 +132,12 @@ func CheckApplicable(s Spec, a *adapter.Adapter) error {
 	return nil
 }
 
-// TakeProbes returns every coverage probe's hit count since the last call, keyed by name. Zero counts are included.
-func (r *Runner) TakeProbes() map[string]uint64 { return r.allProbes.Take() }
+// TakeProbes returns every coverage probe's hit count since the last call, keyed by name. Zero counts are included. It
+// also returns the shortest run that hit each probe.
+func (r *Runner) TakeProbes() (hits map[string]uint64, examples summary.Examples) {
+	examples, r.examples = r.examples, nil
+	return r.allProbes.Take(), examples
+}
 
 // Run is like the package-level [Run] but uses r's client. It also returns an error if the client could not be tested.
 func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
@@ -190,6 +195,10 @@ func (r *Runner) Run(seed uint64, c Config) (_ Result, err error) {
 		res.Injected[f] = !f.IsFamily() && r.probes.Hits(f.Probe()) > 0
 	}
 	r.conclude(&res, failures, c.Known)
+	example := summary.Example{Seed: seed, Steps: res.Steps, Failed: res.Fails()}
+	for p := range r.probes.All {
+		r.examples.Add(p.String(), example)
+	}
 	return res, nil
 }
 
@@ -211,6 +220,9 @@ func (r *Runner) conclude(res *Result, failures []*trace.Failure, known spec.Kno
 	run := summary.Run{
 		Seed: res.Seed, Invariants: res.Checks.Invariants(), History: r.history.History(), Probes: &r.probes,
 		Effects: r.effects.Effects, Caught: slices.ContainsFunc(failures, isAssumption),
+	}
+	if !r.adapter.Core {
+		run.Invariants &= rule.OfContract
 	}
 	run.FaultyServer = r.cluster.ServerFault() != fault.None && (run.Caught || r.mustCatchServer())
 

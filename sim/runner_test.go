@@ -65,13 +65,16 @@ func TestHooksChangeNothing(t *testing.T) {
 
 func TestCounters(t *testing.T) {
 	r := NewRunner(nil)
-	none := r.TakeProbes()
+	none, _ := r.TakeProbes()
 	seedtest.Find(t, 1000, "hits the probe pacing/waits", func(seed uint64) bool {
 		_, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Ops: 32}})
 		require.NoError(t, err)
-		return r.TakeProbes()["pacing/waits"] > 0
+		hits, _ := r.TakeProbes()
+		return hits["pacing/waits"] > 0
 	})
-	require.Equal(t, none, r.TakeProbes())
+	hits, examples := r.TakeProbes()
+	require.Equal(t, none, hits)
+	require.Empty(t, examples)
 }
 
 func TestText(t *testing.T) {
@@ -129,7 +132,7 @@ func TestOneBrokenRuleHidesNoOther(t *testing.T) {
 				hidden++
 			}
 
-			for _, id := range whole.Summary.Scorecard.With(summary.Broken) {
+			for _, id := range whole.Summary.Scorecard.With(summary.Broken, rule.Every) {
 				alone, _ := r.Run(seed, Config{Spec: Spec{Ops: s.Ops, Checks: spec.Checks(rule.SetOf(id))}})
 				require.NotZero(t, alone.Failure.Rules&rule.SetOf(id), "seed %d, %s", seed, id)
 				if alone.Steps == whole.Steps {

@@ -262,7 +262,7 @@ func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File,
 	r := &runReport{File: "counterexample", Build: session.Build(), Command: c.command(x.Scope)}
 	r.Replayed = sweep.Replayed{State: sweep.StillFails, Recording: sweep.Recording{Result: res, File: file}}
 	if shrunk, note, err := t.shrink(session, file); err == nil { // Some failures, like crashes, cannot be shrunk.
-		r.originalSteps, r.shrinkNote = file.Step, note
+		r.original, r.shrinkNote = file, note
 		file = shrunk
 	}
 	run := c.runFlags(x.Scope)
@@ -275,7 +275,7 @@ func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File,
 	if run.Record != "" && err == nil {
 		err = r.record(session, run.Record)
 	}
-	err = errors.Join(err, run.writePage(session, file, file, r.Command))
+	err = errors.Join(err, run.writePage(session, r))
 
 	var text strings.Builder
 	r.printDetails(&text)

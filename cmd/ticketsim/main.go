@@ -26,6 +26,7 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+	"golang.org/x/term"
 
 	"ticketing/cmd/internal/flags"
 	"ticketing/cmd/internal/signals"
@@ -64,13 +65,14 @@ var flagGroups = []kong.Group{
 
 // A tool is the environment in which a command runs.
 type tool struct {
-	ctx    context.Context // cancelled by the first signal; the cause carries the exit status
-	stdin  io.Reader
-	out    *bufio.Writer                 // results; run flushes it and reports write errors
-	stderr *terminal                     // progress and errors
-	quiet  bool                          // suppresses progress
-	guests map[sim.Spec]*adapter.Adapter // cache of opened guests and drivers
-	core   *adapter.Adapter              // the client core under test; tests substitute faulty ones
+	ctx      context.Context // cancelled by the first signal; the cause carries the exit status
+	stdin    io.Reader
+	out      *bufio.Writer                 // results; run flushes it and reports write errors
+	stderr   *terminal                     // progress and errors
+	onScreen bool                          // stdout is a terminal
+	quiet    bool                          // suppresses progress
+	guests   map[sim.Spec]*adapter.Adapter // cache of opened guests and drivers
+	core     *adapter.Adapter              // the client core under test; tests substitute faulty ones
 }
 
 func main() { os.Exit(int(newTool(core.Default).run(os.Args[1:]))) }
@@ -80,17 +82,19 @@ func newTool(client *adapter.Adapter) *tool {
 	report.Program = invocation()
 	ctx := untilSignal()
 	stderr := newTerminal(signals.Output(ctx, os.Stderr, io.Discard))
+	onScreen := term.IsTerminal(int(os.Stdout.Fd()))
 	stdout := signals.Output(ctx, reserveStdout(), stderr.stderr)
 	if sweep.Debugged() {
 		fmt.Fprintln(stderr, "ticketsim: a debugger is attached, so fatal errors and hangs in the core are not caught")
 	}
 	return &tool{
-		ctx:    ctx,
-		stdin:  os.Stdin,
-		out:    bufio.NewWriter(results{terminal: stderr, stdout: stdout}),
-		stderr: stderr,
-		core:   isolated,
-		guests: map[sim.Spec]*adapter.Adapter{},
+		ctx:      ctx,
+		stdin:    os.Stdin,
+		out:      bufio.NewWriter(results{terminal: stderr, stdout: stdout}),
+		stderr:   stderr,
+		onScreen: onScreen,
+		core:     isolated,
+		guests:   map[sim.Spec]*adapter.Adapter{},
 	}
 }
 

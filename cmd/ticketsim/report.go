@@ -22,8 +22,7 @@ type reportCmd struct {
 	Client clientFlag `placeholder:"./PACKAGE" help:"Client that was swept; needed to visualize its findings."`
 	Driver string     `placeholder:"COMMAND" help:"Driver that was swept; needed to visualize its findings."`
 	summaryFlags
-	Probes bool `help:"Print the hit count of every coverage probe."`
-	JSON   bool `name:"json" help:"Print one JSON object per sweep."`
+	JSON bool `name:"json" help:"Print one JSON object per sweep."`
 }
 
 // Run implements "ticketsim report".
@@ -58,14 +57,12 @@ func (c *reportCmd) Run(t *tool) error {
 // print writes the report to stdout.
 func (c *reportCmd) print(t *tool, r *report.Report) {
 	for _, total := range r.Totals {
-		summary := sweepReport{Total: &total.Total, name: total.Name, err: checkTotal(total)}
+		summary := sweepReport{Total: &total.Total, name: total.Name, findings: r.Findings, err: checkTotal(total)}
 		if c.JSON {
-			t.encode(summary.json(sweep.Findings(total.Shards...)))
-			continue
-		}
-		summary.print(t.out, c.summaryFlags)
-		if c.Probes {
-			printProbes(t.out, total.Probes)
+			summary.findings = report.Findings(total.Shards...)
+			t.encode(summary.json())
+		} else {
+			summary.print(t, c.summaryFlags)
 		}
 	}
 	if c.JSON {
@@ -79,7 +76,7 @@ func (c *reportCmd) print(t *tool, r *report.Report) {
 		fmt.Fprintf(t.out, "\n%s\n", night)
 	}
 	fmt.Fprint(t.out, r.TablesText())
-	report.WriteFindings(t.out, r.Findings)
+	report.WriteFindings(t.out, r.Findings, t.headline)
 }
 
 // checkReport returns every reason why r does not pass, or nil if it does. The empty directories are those that were

@@ -28,7 +28,7 @@ type runCmd struct {
 
 	Shrink       bool       `help:"Shrink the failure and print the shortest counterexample found."`
 	ShrinkEffort effortFlag `placeholder:"N" help:"Like --shrink, but search up to N times as long."`
-	HTML         string     `name:"html" placeholder:"FILE" help:"Write an HTML page that visualizes the run."`
+	HTML         string     `name:"html" placeholder:"FILE" help:"Draw the run, after any shrinking, as an HTML page."`
 	Record       string     `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
 	Trace        bool       `help:"Print every event."`
 	specFlags
@@ -107,7 +107,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 			fmt.Fprintln(t.stderr, "ticketsim: --record:", report.SeedOnlyText(r.Replayed.File))
 		}
 	}
-	err = errors.Join(err, c.writeHistory(r.history))
+	err = errors.Join(err, c.writeHistory(r.history), c.writePage(s, r))
 
 	if c.JSON {
 		return errors.Join(err, r.writeJSON(t.out))
@@ -116,31 +116,23 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	return err
 }
 
-// examine applies --html and --shrink to the run recorded in r, then collects the events to display.
-func (c *runCmd) examine(t *tool, s *sweep.Session, r *runReport) (err error) {
+// examine applies --shrink to the run recorded in r, then collects the events to display.
+func (c *runCmd) examine(t *tool, s *sweep.Session, r *runReport) error {
 	file := r.Replayed.File
-	shrunk := file
-	if c.Shrink || c.HTML != "" {
-		s.ShrinkEffort = int(c.ShrinkEffort)
-		shrunk, r.shrinkNote, err = t.shrink(s, file) // An error is fatal only with --shrink.
-	}
-	if err := c.writePage(s, file, shrunk, r.Command); err != nil {
-		return err
-	}
-
 	switch {
 	case !c.Shrink:
 	case property.IsCrash(file.Property):
 		fmt.Fprintln(t.stderr, "ticketsim: --shrink: a run that crashes or hangs is shown in full")
-	case err != nil:
-		return fmt.Errorf("--shrink: %w", err)
 	default:
-		if shrunk.Step < file.Step {
-			shrunk.Comment = "" // The file's comment describes the original run.
+		s.ShrinkEffort = int(c.ShrinkEffort)
+		shrunk, note, err := t.shrink(s, file)
+		if err != nil {
+			return fmt.Errorf("--shrink: %w", err)
 		}
-		r.originalSteps = file.Step
-		file = shrunk
+		shrunk.Comment = "" // The file's comment describes the original run.
+		r.original, r.shrinkNote = file, note
 		r.Command += c.shrinkFlag()
+		file = shrunk
 	}
 
 	if file.Verdict != sim.Pass || c.needsEvents() || s.HidesRuns() {
@@ -288,7 +280,7 @@ func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runRep
 	}
 
 	isShort := first.Steps <= timeline.StepsMax
-	willShrink := first.Fails() && (c.Shrink || c.HTML != "")
+	willShrink := first.Fails() && c.Shrink
 	isCutOff := first.Property == property.AdapterError // A recording would be incomplete.
 	if isCutOff || property.NeedsRepeat(first.Property) || !isShort && !willShrink && c.Record == "" {
 		return replay.OfSeed(&first), first, nil

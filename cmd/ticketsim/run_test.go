@@ -23,7 +23,7 @@ func wrongToken(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 	return effects
 }
 
-func TestPageAndTextShareOneShrink(t *testing.T) {
+func TestPageShrinksOnlyWithTheText(t *testing.T) {
 	steps := func(flags ...string) (n int) {
 		tool := testTool(io.Discard, io.Discard)
 		tool.core = core.New(demuxtest.New(func(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
@@ -37,7 +37,9 @@ func TestPageAndTextShareOneShrink(t *testing.T) {
 	}
 
 	html := "--html=" + filepath.Join(t.TempDir(), "page.html")
-	require.Less(t, steps(html, "--shrink")-steps(html), steps("--shrink")/2)
+	plain, shrunk := steps(), steps("--shrink")
+	require.Less(t, steps(html), 2*plain)
+	require.Less(t, steps(html, "--shrink"), shrunk+plain)
 }
 
 // A client may differ only once in many runs, as one does that ranges over a small map. Only --repeat is sure to show

@@ -14,6 +14,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/sweep"
@@ -26,14 +27,14 @@ type runReport struct {
 	Build   sim.Hash `json:"build,omitempty"` // build that produced this result
 	Command string   `json:"command"`         // command line that reproduces the run
 
-	seeded        bool // the replay file holds only a seed
-	traced        bool // whether --trace is set
-	timeline      *timeline.Timeline
-	history       *model.History
-	shown         []*timeline.Event               // events to print
-	stream        func(show func(timeline.Event)) // replays a trace too long to keep in memory; may be nil
-	originalSteps int64                           // length of the run before shrinking; 0 without --shrink
-	shrinkNote    string                          // why a shorter run may still exist; may be empty
+	seeded     bool // the replay file holds only a seed
+	traced     bool // whether --trace is set
+	timeline   *timeline.Timeline
+	history    *model.History
+	shown      []*timeline.Event               // events to print
+	stream     func(show func(timeline.Event)) // replays a trace too long to keep in memory; may be nil
+	original   *replay.File                    // the run before shrinking; nil without --shrink
+	shrinkNote string                          // why a shorter run may still exist; may be empty
 }
 
 // replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
@@ -118,16 +119,15 @@ func (r *runReport) printDetails(w io.Writer) {
 			fmt.Fprintf(w, "another run fails with %s:\n%s", id, report.Describe(&other.Result))
 		}
 	}
-	if r.File == "" && r.originalSteps == 0 {
+	if r.File == "" && r.original == nil {
 		printTested(w, &r.Result, r.timeline.Run.Parameters)
 	}
 
-	if r.originalSteps > 0 {
-		heading := fmt.Sprintf("shrunk from %s to %s, with %s:", report.Plural(r.originalSteps, "step"),
-			report.FormatNumber(r.Result.Step), faultsText(&r.Result.Injected))
-		fmt.Fprint(w, trace.Wrap(heading, 0))
+	if r.original != nil {
+		heading := report.ShrunkText(r.original.Step, r.original.Scenario, &r.Result)
+		fmt.Fprint(w, trace.WrapNarrow(heading+", with "+faultsText(&r.Result.Injected)+":", 0))
 	}
-	if r.originalSteps > 0 && !r.traced {
+	if r.original != nil && !r.traced {
 		fmt.Fprint(w, r.timeline.Text())
 	} else {
 		r.timeline.WriteText(w, slices.Values(r.shown))
@@ -162,6 +162,9 @@ func faultsText(injected *fault.Set) string {
 
 // verdict returns a line that identifies the seed or replay file and gives its outcome.
 func (r *runReport) verdict() string {
+	if r.File == "" && r.Result.ShrunkFrom != "" { // The seed does not give this run, even in its new scenario.
+		return fmt.Sprintf("shrunk run of %s: %v", r.Result.Label(), r.Result.Verdict)
+	}
 	if r.File == "" {
 		return fmt.Sprintf("seed %d of %s: %v", r.Result.Seed, r.Result.Label(), r.Result.Verdict)
 	}
@@ -183,7 +186,9 @@ func (r *runReport) writeJSON(w io.Writer) error {
 	run := &r.timeline.Run
 	run.Build = r.Build.String()
 	run.Command = r.Command
-	run.Shrunk = r.originalSteps
+	if r.original != nil {
+		run.Shrunk = r.original.Step
+	}
 	run.ShrinkNote = r.shrinkNote
 	if r.File != "" {
 		run.State, run.Why = string(r.State), r.Why

@@ -26,7 +26,6 @@ type sweepCmd struct {
 	MaxFindings int          `group:"output" placeholder:"N" default:"10" help:"Stop after N findings (default 10)."`
 	Shard       *sweep.Shard `group:"output" placeholder:"I/N" help:"${shard}"`
 	Night       nightFlag    `group:"output" placeholder:"ID" help:"ID of the nightly run that this sweep belongs to."`
-	Probes      bool         `group:"output" help:"Print the hit count of every coverage probe."`
 	JSON        bool         `group:"output" name:"json" help:"Print the result as one JSON object."`
 }
 
@@ -253,14 +252,14 @@ func (c *sweepCmd) conclude(t *tool, r *sweep.Result, store *sweep.Store, finish
 
 // print writes the results of a sweep that ended with err.
 func (c *sweepCmd) print(t *tool, r *sweep.Result, err error) {
-	summary := sweepReport{Total: &r.Total, name: r.Name(), took: r.Elapsed, listIDs: c.Known != nil, err: err}
+	summary := sweepReport{
+		Total: &r.Total, name: r.Name(), findings: report.Findings(r), took: r.Elapsed,
+		listIDs: c.Known != nil, err: err,
+	}
 	if c.JSON {
-		t.encode(summary.json(sweep.Findings(r)))
+		t.encode(summary.json())
 		return
 	}
-	summary.print(t.out, c.summaryFlags)
-	report.WriteFindings(t.out, sweep.Findings(r))
-	if c.Probes {
-		printProbes(t.out, r.Probes)
-	}
+	summary.print(t, c.summaryFlags)
+	report.WriteFindings(t.out, summary.findings, t.headline)
 }

@@ -3,13 +3,13 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/report"
@@ -19,10 +19,11 @@ import (
 // A sweepReport presents the result of one sweep, or of its shards together.
 type sweepReport struct {
 	*sweep.Total
-	name    string
-	took    time.Duration // 0 if unknown
-	listIDs bool          // print violation IDs even if the --known list is empty
-	err     error         // why this sweep did not pass; it may be set even if every seed passed
+	name     string
+	findings []sweep.Finding // see [report.Findings]
+	took     time.Duration   // 0 if unknown
+	listIDs  bool            // print violation IDs even if the --known list is empty
+	err      error           // why this sweep did not pass; it may be set even if every seed passed
 }
 
 // verdictPhrases describe the failing verdicts. Each completes a sentence such as "3 seeds ...".
@@ -104,43 +105,47 @@ func (r *sweepReport) verdict() string {
 type summaryFlags struct {
 	Verbose bool `help:"Print a detailed summary."`
 	Rules   bool `help:"Print the status of every rule."`
+	Probes  bool `help:"Print the hit count and the shortest run of every coverage probe."`
+}
+
+// headline formats a line of the results. It wraps the line only for a terminal, because scripts expect all of it on
+// one line.
+func (t *tool) headline(text string) string {
+	if t.onScreen {
+		return trace.WrapNarrow(text, 8)
+	}
+	return text + "\n"
 }
 
 // print writes the verdict of the sweep and what it tested.
-func (r *sweepReport) print(w io.Writer, flags summaryFlags) {
+func (r *sweepReport) print(t *tool, flags summaryFlags) {
 	speed := ""
 	if r.took > 0 {
 		speed = fmt.Sprintf("%.1f s, %s/s, ", r.took.Seconds(), formatRate(r.Seeds, r.took))
 	}
-	fmt.Fprintf(w, "%s of %s: %s (%shash %v)\n", formatSeeds(r.Seeds), r.name, r.verdict(), speed, r.Hash)
-	switch {
-	case r.Seeds == 0: // There is nothing to count.
-	case flags.Verbose:
-		fmt.Fprint(w, report.DetailsText(r.Spec, &r.Summary))
-	default:
-		fmt.Fprint(w, report.SummaryText(&r.Summary))
+	fmt.Fprint(t.out, t.headline(
+		fmt.Sprintf("%s of %s: %s (%shash %v)", formatSeeds(r.Seeds), r.name, r.verdict(), speed, r.Hash)))
+	if r.Seeds > 0 {
+		fmt.Fprint(t.out, report.SummaryText(r.Total, flags.Verbose))
 	}
 	if flags.Rules {
-		fmt.Fprint(w, report.ScorecardText(r.Total))
+		fmt.Fprint(t.out, report.ScorecardText(r.Total, r.findings))
 	}
 	if r.listIDs || r.Known != "" {
-		fmt.Fprint(w, report.KnownText(r.Total))
+		fmt.Fprint(t.out, report.KnownText(r.Total))
+	}
+	if flags.Probes {
+		fmt.Fprint(t.out, report.ProbesText(r.Total))
 	}
 }
 
-// json returns the object that --json prints, given the sweep's findings.
-func (r *sweepReport) json(findings []sweep.Finding) any {
+// json returns the object that --json prints.
+func (r *sweepReport) json() any {
 	_, reasons := statusOf(r.err)
 	return struct {
 		*sweep.Total
 		Findings []sweep.Finding   `json:"findings,omitzero"`
 		Commands map[string]string `json:"rule_commands,omitempty"`
 		Failed   string            `json:"failed,omitempty"`
-	}{r.Total, findings, report.RuleCommands(r.Total), reasons}
-}
-
-func printProbes(w io.Writer, hits map[string]uint64) {
-	for _, name := range slices.Sorted(maps.Keys(hits)) {
-		fmt.Fprintf(w, "%15s  %s\n", report.FormatNumber(hits[name]), name)
-	}
+	}{r.Total, r.findings, report.RuleCommands(r.Total, r.findings), reasons}
 }

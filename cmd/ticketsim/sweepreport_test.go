@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
@@ -46,7 +47,8 @@ func TestSweepStatus(t *testing.T) {
 			"self-test: Porcupine rejected 9 of the 140 histories of mix with a faulty server, " +
 				"but should reject at least 10; the lock model or package checker may be too permissive"},
 	} {
-		c.sum.Summary.Exercised = summary.Counts{"linearizability": 1, "causes": 1}
+		c.sum.Summary.Checkable = 1
+		c.sum.Summary.Scorecard[rule.Causes].Exercised = 1
 		r := &sweep.Result{Total: sweep.Total{Spec: sim.Spec{Scenario: spec.Mix}, Sum: c.sum}}
 		got, reason := statusOf(errors.Join(checkSweep(r), context.Cause(c.ctx)))
 		require.Equal(t, c.want, got)

@@ -49,6 +49,15 @@ func (c *Counts) Hit(p Probe) {
 // Hits returns the number of times p was hit.
 func (c *Counts) Hits(p Probe) uint64 { return c.hits[p] }
 
+// All yields every probe that was hit.
+func (c *Counts) All(yield func(Probe) bool) {
+	for p, n := range c.hits[:len(names)] {
+		if n > 0 && !yield(Probe(p)) {
+			return
+		}
+	}
+}
+
 // Add adds the counts in other to c.
 func (c *Counts) Add(other *Counts) {
 	for p, n := range other.hits[:len(names)] {

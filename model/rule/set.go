@@ -34,3 +34,6 @@ func (s Set) All(yield func(Invariant) bool) {
 	for ; s != 0 && yield(Invariant(bits.TrailingZeros64(uint64(s)))); s &= s - 1 {
 	}
 }
+
+// Len returns the number of invariants in s.
+func (s Set) Len() int { return bits.OnesCount64(uint64(s)) }

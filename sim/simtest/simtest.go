@@ -28,6 +28,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -314,29 +315,27 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 		t.Fatal(err)
 	}
 
-	files := []*replay.File{original}
 	ctx, cancel := context.WithTimeout(ctx, shrinkTimeout)
 	defer cancel()
-	shrunk, end, err := s.Shrink(ctx, original)
-	if err == nil && shrunk.Step < original.Step {
-		files = []*replay.File{shrunk, original}
-		_, res, _ = shrunk.Replay(s, sim.Config{})
+	origin := fmt.Sprint("of seed ", res.Seed)
+	shown, end, err := s.Shrink(ctx, original) // If shrinking fails, shown is the original.
+	if err == nil {
+		_, res, _ = shown.Replay(s, sim.Config{})
+		origin = fmt.Sprintf("seed %d was %s", res.Seed, report.ShrunkText(original.Step, original.Scenario, &res))
 	}
-	description := report.Describe(&res) + fmt.Sprintf("    of seed %d\n", res.Seed)
+	description := report.Describe(&res) + trace.WrapNarrow("    "+origin, 8)
 	if note := end.Note(1); note != "" {
 		description += "    " + note + "\n"
 	}
 
-	page := report.Explain(s, files...)
-	for _, timeline := range page.Timelines {
-		timeline.Run.Command = command
-	}
+	page := report.Explain(s, shown)
+	page.Timeline.Run.Command = command
 	name := filepath.Join(t.ArtifactDir(), "run.html")
 	if err := report.WriteFile(name, page.Write); err != nil {
 		t.Errorf("writing the page: %v", err)
 	}
 
-	shortest := page.Timelines[0]
+	shortest := page.Timeline
 	title := shortest.Run.Title
 	if p, ok := property.Find(res.Property); ok && property.NeedsRepeat(p.ID) {
 		title = p.Title // The page shows a fresh run, which can end differently for a nondeterministic client.

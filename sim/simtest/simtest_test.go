@@ -96,7 +96,8 @@ func TestMissedProbeIsAnError(t *testing.T) {
 		Seeds: 10_000, Verdicts: map[sim.Verdict]uint64{sim.Pass: 10_000},
 		Probes: map[string]uint64{"match/acquire": 0},
 	}}
-	total.Summary.Exercised = map[string]uint64{"linearizability": 1, "causes": 1}
+	total.Summary.Checkable = 1
+	total.Summary.Scorecard[rule.Causes].Exercised = 1
 	ours, err := Options{}.resolve(t.Context(), false)
 	require.NoError(t, err)
 	require.ErrorContains(t, ours.checkShortfalls(total), "match/acquire")

@@ -8,10 +8,10 @@ import (
 	"ticketing/model/rule"
 )
 
-// A Scorecard tallies the results of a set of runs for each contract invariant. It is indexed like [rule.Contract].
+// A Scorecard tallies the results of a set of runs for each invariant. It is indexed by [rule.Invariant].
 //
 // In JSON it is an array of objects, each with "rule", "status" and the fields of [Tally].
-type Scorecard [rule.NumContract]Tally
+type Scorecard [rule.NumInvariants]Tally
 
 // A Tally holds the run and evaluation counts for one invariant.
 type Tally struct {
@@ -21,7 +21,7 @@ type Tally struct {
 	Broken       uint64 `json:"broken"`                 // runs in which the client broke it
 	FirstSeed    uint64 `json:"first_seed"`             // the lowest seed that broke it, if Broken is not 0
 
-	Evaluations uint64 `json:"evaluations"` // number of times the client obeyed the invariant
+	Evaluations uint64 `json:"evaluations"` // number of times the client obeyed it; 0 for a policy invariant
 }
 
 // A Status summarizes a [Tally].
@@ -51,15 +51,18 @@ func (t Tally) Status() Status {
 	return NotExercised
 }
 
-// With returns the IDs of the invariants that have the given status.
-func (s *Scorecard) With(status Status) (ids []string) {
-	for i, t := range s {
-		if t.Status() == status {
-			ids = append(ids, rule.Contract[i].ID)
+// With returns the IDs of the invariants in the set that have the given status.
+func (s *Scorecard) With(status Status, among rule.Set) (ids []string) {
+	for i := range among.All {
+		if s[i].Status() == status {
+			ids = append(ids, i.String())
 		}
 	}
 	return ids
 }
+
+// Checked reports whether any run checked an invariant in the set.
+func (s *Scorecard) Checked(among rule.Set) bool { return len(s.With(NotChecked, among)) < among.Len() }
 
 // scorecardOf returns the scorecard of one run.
 func scorecardOf(seed uint64, checked rule.Set, score invariant.Score) (s Scorecard) {
@@ -70,7 +73,9 @@ func scorecardOf(seed uint64, checked rule.Set, score invariant.Score) (s Scorec
 			Unobservable: count(score.Unobservable),
 			Exercised:    count(score.Exercised),
 			Broken:       count(score.Broken),
-			Evaluations:  count(checked) * uint64(score.Evaluations[i]),
+		}
+		if i < rule.NumContract {
+			s[i].Evaluations = count(checked) * uint64(score.Evaluations[i])
 		}
 		if s[i].Broken > 0 {
 			s[i].FirstSeed = seed
@@ -104,7 +109,7 @@ type tallyJSON struct {
 func (s Scorecard) MarshalJSON() ([]byte, error) {
 	rows := make([]tallyJSON, len(s))
 	for i, t := range s {
-		rows[i] = tallyJSON{Rule: rule.Contract[i].ID, Status: t.Status(), Tally: t}
+		rows[i] = tallyJSON{Rule: rule.Invariants[i].ID, Status: t.Status(), Tally: t}
 	}
 	return json.Marshal(rows)
 }
@@ -115,7 +120,7 @@ func (s *Scorecard) UnmarshalJSON(data []byte) error {
 	err := json.Unmarshal(data, &rows)
 	*s = Scorecard{}
 	for _, row := range rows {
-		if i := slices.IndexFunc(rule.Contract, func(r rule.Rule) bool { return r.ID == row.Rule }); i >= 0 {
+		if i := slices.IndexFunc(rule.Invariants, func(r rule.Rule) bool { return r.ID == row.Rule }); i >= 0 {
 			s[i] = row.Tally
 		}
 	}

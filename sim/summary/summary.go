@@ -41,9 +41,8 @@ type Summary struct {
 	Rejected     uint64 `json:"faulty_server_rejected"`
 
 	Scorecard Scorecard `json:"scorecard"`
-	// Exercised counts, for each check, the runs in which the client could have failed that check. It covers only
-	// linearizability and the policy invariants; the other checks are on the Scorecard.
-	Exercised Counts `json:"exercised"`
+	// Checkable counts the runs in which the client could have failed the linearizability check.
+	Checkable uint64 `json:"checkable_histories"`
 }
 
 // Counts maps names to counts.
@@ -66,9 +65,6 @@ var (
 		string(checker.Violation), string(checker.Unknown), string(checker.Invalid), string(checker.InternalError),
 	}
 )
-
-// linearizability is the name of the linearizability check in Summary.Exercised.
-const linearizability = "linearizability"
 
 // namesOf returns the names of the enum values from first to last, inclusive.
 func namesOf[E ~uint8](first, last E) (names []string) {
@@ -101,7 +97,7 @@ func Of(r *Run) Summary {
 	s := Summary{
 		Operations: Counts{}, Effects: r.Effects, Faults: Counts{}, Histories: Counts{},
 		Lengths: map[int]uint64{twoDigits(len(ops)): 1}, Longest: len(ops),
-		Scorecard: scorecardOf(r.Seed, r.Invariants, r.Score), Exercised: Counts{},
+		Scorecard: scorecardOf(r.Seed, r.Invariants, r.Score),
 	}
 
 	var outcomes [model.NotFound + 1]uint64
@@ -119,11 +115,8 @@ func Of(r *Run) Summary {
 	if r.Checked != nil {
 		s.Histories[r.historyName()]++
 		if r.Checked.Grants > 0 || r.Checked.Verdict == checker.Violation {
-			s.Exercised[linearizability]++
+			s.Checkable = 1
 		}
-	}
-	for i := range (r.Score.Exercised & rule.OfPolicy).All {
-		s.Exercised[i.String()]++
 	}
 
 	if r.FaultyServer {
@@ -195,16 +188,16 @@ func (s *Summary) Add(other *Summary) {
 	s.Caught += other.Caught
 	s.Rejected += other.Rejected
 	s.Scorecard.add(&other.Scorecard)
-	s.Exercised = AddCounts(s.Exercised, other.Exercised)
+	s.Checkable += other.Checkable
 }
 
 // Evaluated returns the checks that the client could have failed in at least one run. Zero means none.
 func (s *Summary) Evaluated() (checks spec.Checks) {
-	if s.Exercised[linearizability] > 0 {
+	if s.Checkable > 0 {
 		checks = spec.CheckLinearizability
 	}
 	for i := range rule.Every.All {
-		if s.Exercised[i.String()] > 0 || rule.OfContract.Has(i) && s.Scorecard[i].Exercised > 0 {
+		if s.Scorecard[i].Exercised > 0 {
 			checks |= spec.Checks(i.Set())
 		}
 	}

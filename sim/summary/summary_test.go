@@ -50,7 +50,7 @@ func TestSummaryOfMix(t *testing.T) {
 	}
 	sweepUntil("has over 5000 operations", func() bool { return mix.Longest > 5000 })
 	sweepUntil("completes the scorecard", func() bool {
-		return len(mix.Scorecard.With(summary.Held)) == rule.NumContract
+		return len(mix.Scorecard.With(summary.Held, rule.OfContract)) == rule.NumContract
 	})
 	for _, name := range summary.FaultNames {
 		sweepUntil("brings "+name+" above once in 20 runs", func() bool { return mix.Faults[name] > seeds/20 })
@@ -65,7 +65,7 @@ func TestSummaryOfMix(t *testing.T) {
 
 	histories := mix.Histories
 	require.EqualValues(t, seeds, histories["linearizable"]+histories["vacuous"]+histories["self-test"])
-	require.Len(t, mix.Scorecard.With(summary.Held), rule.NumContract)
+	require.Len(t, mix.Scorecard.With(summary.Held, rule.OfContract), rule.NumContract)
 	require.Equal(t, injected["server.reorder"]+injected["server.hold-reply"], mix.Faults["reordered-reply"])
 	require.Equal(t, injected["caller.forget"], mix.Faults["lease-expiry"])
 	require.Positive(t, mix.FaultyServer)
@@ -86,8 +86,8 @@ func TestCalmTestsLess(t *testing.T) {
 	for seed := range long.N[uint64](40, 200) {
 		addRun(t, &calm, r, seed, sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: long.N(40, 0)}})
 	}
-	require.Contains(t, calm.Scorecard.With(summary.Held), "match")
-	require.Contains(t, calm.Scorecard.With(summary.NotExercised), "fatal")
+	require.Contains(t, calm.Scorecard.With(summary.Held, rule.OfContract), "match")
+	require.Contains(t, calm.Scorecard.With(summary.NotExercised, rule.OfContract), "fatal")
 	require.Empty(t, calm.Faults)
 }
 

@@ -121,7 +121,8 @@ func (d *driver) sweep(ctx context.Context, a *adapter.Adapter, n uint64) (err e
 	if d.Sweep.Failed() > 0 || len(d.Sweep.NewViolations()) > 0 {
 		var b strings.Builder
 		fmt.Fprintf(&b, "%s has findings that are not in known.txt:\n%s", d.Name, report.KnownText(d.Sweep))
-		report.WriteFindings(&b, sweep.Ranked(d.Sweep.Findings))
+		findings := report.Findings(&sweep.Result{Total: *d.Sweep})
+		report.WriteFindings(&b, findings, func(line string) string { return line + "\n" })
 		d.problems = append(d.problems, b.String())
 	}
 	for _, s := range d.Sweep.Shortfalls() {

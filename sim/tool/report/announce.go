@@ -57,8 +57,9 @@ func (a *Announcer) Findings(findings []sweep.Finding) {
 		if f.Runs > 0 {
 			where = fmt.Sprint("seed ", f.Example.Seed)
 			a.announced = append(a.announced, f.ID)
+			f.Recorded, f.Shrunk = nil, false // Give the seed's own command.
 		}
-		command := findingCommand(&f, false)
+		command := findingCommand(&f)
 		if a.Command != nil && command != "" {
 			command = a.Command(f.Example.Seed, "")
 		}

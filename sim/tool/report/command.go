@@ -35,8 +35,10 @@ func ShellCommand(line string, args ...string) string {
 // SeedCommand returns the command that runs a seed, with any extra flags appended. It reproduces a result only with the
 // code that produced it.
 func SeedCommand(seed uint64, s sim.Spec, flags ...string) string {
-	if scenario.ForSeed(s, seed).Scenario == scenario.Mixed(seed) {
-		s.Scenario = ""
+	mix := s
+	mix.Scenario = ""
+	if scenario.ForSeed(s, seed) == scenario.ForSeed(mix, seed) {
+		s = mix
 	}
 	return runCommand(strconv.FormatUint(seed, 10), s, flags...)
 }
@@ -76,15 +78,28 @@ func runCommand(target string, s sim.Spec, flags ...string) string {
 	return Command(append(args, flags...)...)
 }
 
-// findingCommand returns a command that reproduces f, or "" if there is none. If f has both a seed and a replay file,
-// the command uses the seed unless preferFile is set. The file gives a shorter run, but someone reading the report on
-// another machine may not have it.
-func findingCommand(f *sweep.Finding, preferFile bool) string {
+// Findings is like [sweep.Findings], but also sets each finding's Command.
+func Findings(results ...*sweep.Result) []sweep.Finding {
+	findings := sweep.Findings(results...)
+	for i := range findings {
+		findings[i].Command = findingCommand(&findings[i])
+	}
+	return findings
+}
+
+// findingCommand returns a command that reproduces [sweep.Finding.Shown], or "" if there is none. The command uses a
+// seed if possible, because someone who reads the report on another machine may not have the replay file.
+func findingCommand(f *sweep.Finding) string {
 	switch {
 	case !f.Fails() || !sweep.Reproducible(&f.Example):
 		return ""
-	case f.Runs == 0 || preferFile && f.ReplayFile != "":
+	case showsFile(f):
 		return ReplayCommand(f.ReplayFile, f.Example.Spec, KnownFlag(f.ReplayKnown)...)
+	case f.Shrunk:
+		return ResultCommand(&f.Example) + " --shrink"
 	}
 	return ResultCommand(&f.Example)
 }
+
+// showsFile reports whether only f's replay file, and none of the sweep's seeds, gives the run that reports show.
+func showsFile(f *sweep.Finding) bool { return f.Runs == 0 || f.Recorded != nil && !f.Shrunk }

@@ -48,7 +48,7 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 		overall.Errors = 1
 	}
 	for _, t := range r.Totals {
-		overall.Output += t.Name + ":\n" + DetailsText(t.Spec, &t.Summary) + rowsText(knownRows(&t.Total))
+		overall.Output += t.Name + ":\n" + rowsText(totalRows(&t.Total, t.ClientName()))
 	}
 
 	suites := []junitSuite{overall, findingsSuite(r.Findings)}
@@ -56,7 +56,7 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 		suites = append(suites, stepsSuite(r.Steps))
 	}
 	for _, t := range r.Totals {
-		suites = append(suites, scorecardSuite(t.Name, &t.Total))
+		suites = append(suites, scorecardSuite(t.Name, &t.Total, r.Findings))
 	}
 
 	if _, err := io.WriteString(w, xml.Header); err != nil {

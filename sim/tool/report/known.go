@@ -8,7 +8,7 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// KnownText lists the violations that a sweep found, one per indented line, and labels them as known or new. It also
+// KnownText lists the violations that a sweep found, one per indented entry, and labels them as known or new. It also
 // lists known violations that did not occur. IDs and percentages are formatted so that they can be copied into a
 // [spec.Known] list.
 func KnownText(c *sweep.Total) string { return rowsText(violationRows(c)) }
@@ -25,7 +25,10 @@ func violationRows(c *sweep.Total) []row {
 	var known, unseen, fresh []row
 	for _, id := range c.ViolationIDs() {
 		o := c.Violations[id]
-		text := fmt.Sprintf("%s=%v in %s, first in seed %d", id, c.Percentage(id), Plural(o.Runs, "seed"), o.FirstSeed)
+		items := []string{
+			fmt.Sprintf("%s=%v in %s", id, c.Percentage(id), Plural(o.Runs, "seed")),
+			fmt.Sprint("first in seed ", o.FirstSeed),
+		}
 		switch {
 		case c.TooFrequent(id):
 			share, _ := c.Known.Percentage(id)
@@ -33,11 +36,11 @@ func violationRows(c *sweep.Total) []row {
 			if c.Percentage(id) <= 3*share {
 				why += " in one shard"
 			}
-			fresh = append(fresh, row{Label: "too often", Items: []string{text, why, violationCommand(c, id)}})
+			fresh = append(fresh, row{Label: "too often", Items: append(items, why, violationCommand(c, id))})
 		case c.Known.Accepts(id):
-			known = append(known, row{Label: "known", Items: []string{text}})
+			known = append(known, row{Label: "known", Items: items})
 		default:
-			fresh = append(fresh, row{Label: "new", Items: []string{text}})
+			fresh = append(fresh, row{Label: "new", Items: items})
 		}
 	}
 	for _, entry := range c.UnseenKnown() {

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -15,11 +14,14 @@ const (
 	blockRunesMax   = 20_000  // longer code blocks are truncated
 )
 
-// WriteSummary writes the report as Markdown for a GitHub job summary. The output starts with the verdict, the top
-// finding, the earlier nights, test statistics and the status of each rule. It then lists as many findings as fit in
-// 900 kB.
+// WriteSummary writes the report as Markdown for a GitHub job summary. If a finding fails, the output starts with the
+// top one: its violation, code, command and trace. The verdict, the earlier nights, test statistics and the status of
+// each rule follow, and then as many findings as fit in 900 kB.
 func (r *Report) WriteSummary(w io.Writer) error {
 	var b strings.Builder
+	if len(r.Findings) > 0 && r.Findings[0].Fails() {
+		b.WriteString(r.topFindingMarkdown(&r.Findings[0]))
+	}
 	if r.Failed == "" {
 		b.WriteString("## Passed\n\n")
 	} else {
@@ -32,25 +34,14 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	}
 	b.WriteString(stepsMarkdown(r.Steps))
 
-	if len(r.Findings) > 0 && r.Findings[0].Fails() {
-		f := &r.Findings[0]
-		text := details(f)
-		// Prefer the replay file's comment, which describes the shrunk run, unless the file now fails differently.
-		if file, err := replay.Load(f.ReplayFile); err == nil && f.Replay != sweep.FailsDifferently && f.Note == "" {
-			text = cmp.Or(file.Comment, text)
-		}
-		b.WriteString("\n### Top finding\n\n" + codeBlock(text) + commandBlock(f))
-	}
-
 	if history := r.historyTable(); history != nil {
 		b.WriteString("\n### Earlier nights\n\n" + history.markdown())
 	}
 
 	for _, t := range r.Totals {
-		rows := detailRows(&t.Summary, escapeMarkdown(t.ClientName()))
+		rows := totalRows(&t.Total, escapeMarkdown(t.ClientName()))
 		fmt.Fprintf(&b, "\n### What %s tested\n\n%s", escapeMarkdown(t.Name), rowsMarkdown(rows))
-		b.WriteString(rowsMarkdown(knownRows(&t.Total)))
-		b.WriteString(scorecardMarkdown(&t.Total))
+		b.WriteString(scorecardMarkdown(&t.Total, r.Findings))
 	}
 
 	if len(r.Findings) > 0 {
@@ -70,19 +61,42 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	return err
 }
 
+// topFindingMarkdown renders a failing finding in full.
+func (r *Report) topFindingMarkdown(f *sweep.Finding) string {
+	text := fmt.Sprintf("## Failed: %s\n\n%s%s\n\n%s", escapeMarkdown(title(f)), codeBlock(details(f)),
+		escapeMarkdown(r.foundText(f)), commandBlock(f))
+	if trace := r.traceText(f); trace != "" {
+		text += "\nThe trace of this run:\n\n" + codeBlock(trace)
+	}
+	return text + "\n"
+}
+
+// traceText returns the trace of the run that illustrates f, or "" if it is not available.
+func (r *Report) traceText(f *sweep.Finding) string {
+	if run := r.explain(f); run != nil {
+		return run.Timeline.Text()
+	}
+	// The file's comment holds the trace as it was recorded, unless only a fuzzed or different run fails now.
+	if file, err := replay.Load(f.ReplayFile); err == nil && file.Step == f.Shown().Step && f.Note == "" {
+		return file.Comment
+	}
+	return ""
+}
+
 // codeBlock formats text as a Markdown code block. It uses indentation because the text could contain a closing fence.
 func codeBlock(text string) string {
 	return fmt.Sprintf("    %.*s\n\n", blockRunesMax, strings.ReplaceAll(strings.Trim(text, "\n"), "\n", "\n    "))
 }
 
-func commandBlock(f *sweep.Finding) (text string) {
+func commandBlock(f *sweep.Finding) string {
 	if f.Command == "" {
 		return ""
 	}
-	if f.ReplayFile != "" {
-		text = "Its replay file is " + escapeMarkdown(f.ReplayFile) + ". "
+	text := "To reproduce it with the same code:\n\n```sh\n" + f.Command + "\n```\n"
+	if f.ReplayFile != "" && !showsFile(f) {
+		text += "\nThe same run is saved in " + escapeMarkdown(f.ReplayFile) + ".\n"
 	}
-	return text + "To reproduce it with the same code:\n\n```sh\n" + f.Command + "\n```\n"
+	return text
 }
 
 // escapeMarkdown joins text into a single line and escapes Markdown syntax.

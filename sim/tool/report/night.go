@@ -59,10 +59,7 @@ func Read(dirs []string, steps []Step, night string) (*Report, error) {
 
 	r.setNight(origins)
 	r.addTotals(counted)
-	r.Findings = sweep.Findings(counted...)
-	for i := range r.Findings {
-		r.Findings[i].Command = findingCommand(&r.Findings[i], false)
-	}
+	r.Findings = Findings(counted...)
 	slices.SortStableFunc(r.History, func(a, b Night) int { return b.Began.Compare(a.Began) })
 	return r, nil
 }

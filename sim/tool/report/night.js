@@ -79,11 +79,12 @@ function drawFinding(f, i) {
       html('h2', hasData(page) ? button(f.title, async () => openPage(await data(page))) : f.title,
         f.state && html('em', f.state)),
       html('p.rule', f.rule),
-      html('p.rule', f.file || f.commit && `Found at commit ${f.commit}.`),
+      i === 0 && f.fails && html('ul.observed', f.evidence?.map(line => html('li', line))),
+      html('p.rule', [f.found, f.file].filter(Boolean).join(' ')),
       f.command && command(f.command)),
     html('p.figure', html('b', grouped(f.runs)), f.runs === 1 ? 'run' : 'runs'),
-    html('p.figure', f.fails && [html('b', grouped(f.steps)), 'steps in shortest run']),
-    html('ul',
+    html('p.figure', f.fails && [html('b', grouped(f.steps)), 'steps in this run']),
+    html('ul.scenarios',
       scenarios.slice(0, 4).map(([name, n]) => html('li', html('span', name), bar(n / max, 'bad'), grouped(n))),
       more > 0 && html('li', `and ${count(more, 'more scenario')}`)));
 }
@@ -92,7 +93,7 @@ function drawFinding(f, i) {
 // initially expanded.
 function drawScorecard({label, rows}, i) {
   const lines = rows.map(row => html('tr', {class: {broken: 'broken', held: ''}[row.status] ?? 'untested'},
-    html('th', {scope: 'row'}, row.rule),
+    html('th', {scope: 'row'}, row.rule, row.policy && html('small', ' policy')),
     html('td', html('b', row.status), ' ', row.detail),
     html('td', row.statement, row.command && command(row.command))));
   return html('details.scorecard', {open: i === 0}, html('summary', label),
@@ -120,28 +121,44 @@ function drawScenarios() {
     table(['scenario', 'runs', 'failed', 'rate'], rows));
 }
 
+// probeCell draws a probe's count. If a run hit the probe, the count is a button that names the shortest such run in
+// the given element.
+function probeCell(name, text, output) {
+  const run = night.probe_runs[name];
+  if (!run) return text;
+  const show = () => fill(output, html('p', `${name}: ${run.text}`), command(run.command));
+  return button(text, show, {class: 'probe', title: `${grouped(probes[name])}; the shortest run is ${run.text}`});
+}
+
+const probeOutput = () => html('div.probe-run', {'aria-live': 'polite'},
+  html('p', 'Select a count to see the seed of the shortest run that hit it.'));
+
 // drawFaults draws the fault heat map. Cells are colored by count on a logarithmic scale.
 function drawFaults() {
   const counts = Object.keys(faults).map(fault => stages.map(stage => probes[`stage/${fault}/${stage}`] ?? 0));
   const max = Math.log(1 + Math.max(1, ...counts.flat()));
   const heat = n => `--heat:${Math.round(62 * Math.log(1 + n) / max)}%`;
-  const cell = n => html('td', {title: grouped(n), style: heat(n)}, compact(n));
+  const output = probeOutput();
+  const cell = fault => (n, i) =>
+    html('td', {style: heat(n)}, probeCell(`stage/${fault}/${stages[i]}`, compact(n), output));
   const rows = Object.entries(faults).map(([fault, name], i) =>
-    html('tr', html('th', {scope: 'row', title: fault}, name), counts[i].map(cell)));
+    html('tr', html('th', {scope: 'row', title: fault}, name), counts[i].map(cell(fault))));
   return html('section.heat', title('Fault coverage', 'by request stage'),
-    table(['fault', ...stages], rows));
+    table(['fault', ...stages], rows), output);
 }
 
 function drawRules() {
   const rules = Object.entries(probes).filter(([name]) => /^[a-z-]+\/[a-z-]+$/.test(name));
   const max = Math.log(1 + Math.max(1, ...rules.map(([, n]) => n)));
+  const output = probeOutput();
   return html('section', title('Client core coverage', 'rarest probe first, on a logarithmic scale'),
     html('ul.rules', rules.sort((a, b) => a[1] - b[1]).map(([name, n]) => {
       const [rule, branch] = name.split('/');
       const missing = night.missing?.includes(name);
       return html('li', {title: name, ...bad(missing)},
-        html('span', rule, ' ', html('small', branch)), bar(Math.log(1 + n) / max), grouped(n));
-    })));
+        html('span', rule, ' ', html('small', branch)), bar(Math.log(1 + n) / max),
+        probeCell(name, grouped(n), output));
+    })), output);
 }
 
 fill(document.getElementById('night-page'),

@@ -15,19 +15,20 @@ import (
 
 // sweepPageData is the data that night.js renders as the sweep report.
 type sweepPageData struct {
-	Night       string        `json:"night"` // see [Report.NightText]
-	Directories table         `json:"directories"`
-	History     table         `json:"history"`
-	Total       sweep.Sum     `json:"total"` // totals across all sweeps, excluding findings
-	Failed      uint64        `json:"failed"`
-	Summary     []row         `json:"summary"`
-	Scorecards  []scorecard   `json:"scorecards"`
-	Findings    []findingRow  `json:"findings"`
-	Scenarios   []scenarioRow `json:"scenarios"`
-	Core        bool          `json:"core"`    // whether the core was swept; if so, its coverage is shown
-	Missing     []string      `json:"missing"` // required coverage probes that were never hit
-	JobSteps    []Step        `json:"job_steps"`
-	Reasons     string        `json:"reasons"` // see [Report.Failed]
+	Night       string              `json:"night"` // see [Report.NightText]
+	Directories table               `json:"directories"`
+	History     table               `json:"history"`
+	Total       sweep.Sum           `json:"total"` // totals across all sweeps, excluding findings
+	Failed      uint64              `json:"failed"`
+	Summary     []row               `json:"summary"`
+	Scorecards  []scorecard         `json:"scorecards"`
+	Findings    []findingRow        `json:"findings"`
+	Scenarios   []scenarioRow       `json:"scenarios"`
+	ProbeRuns   map[string]probeRun `json:"probe_runs"`
+	Core        bool                `json:"core"`    // whether the core was swept; if so, its coverage is shown
+	Missing     []string            `json:"missing"` // required coverage probes that were never hit
+	JobSteps    []Step              `json:"job_steps"`
+	Reasons     string              `json:"reasons"` // see [Report.Failed]
 }
 
 type scorecard struct {
@@ -39,10 +40,13 @@ type findingRow struct {
 	*sweep.Finding
 	Title string `json:"title"`
 	Fails bool   `json:"fails"`
-	State string `json:"state"` // headline; empty if the sweep's seeds hit the finding
+	State string `json:"state"` // headline; empty if the finding fails
 	File  string `json:"file"`  // result of running the replay file; see fileText
 	Rule  string `json:"rule"`  // text of the violated rule or property
-	Steps int64  `json:"steps"` // length of the shortest failing run
+	Steps int64  `json:"steps"` // length of the run that is shown
+
+	Found    string   `json:"found"` // see [Report.foundText]
+	Evidence []string `json:"evidence"`
 }
 
 type scenarioRow struct {
@@ -60,7 +64,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{Title: "ticketsim: sweep report"}
 	data := sweepPageData{
 		Night: r.NightText(), Directories: r.directoryTable(), History: r.historyTable(),
-		JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed,
+		JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed, ProbeRuns: probeRuns(r.Totals),
 	}
 
 	sum := &data.Total
@@ -71,40 +75,40 @@ func (r *Report) WriteHTML(w io.Writer) error {
 			data.Missing = append(data.Missing, s.NotCovered()...)
 		}
 		data.Scenarios = append(data.Scenarios, scenarioRows(&t.Total)...)
-		data.Scorecards = append(data.Scorecards, scorecard{Label: t.Name, Rows: scoreRows(&t.Total)})
+		data.Scorecards = append(data.Scorecards, scorecard{Label: t.Name, Rows: scoreRows(&t.Total, r.Findings)})
 		data.Summary = append(data.Summary, knownRows(&t.Total)...)
 		sum.Add(&t.Sum)
 		clients = addOnce(clients, t.ClientName())
 	}
 	data.Failed = sum.Failed()
-	data.Summary = append(detailRows(&sum.Summary, clients...), data.Summary...)
-	sum.Findings = nil
+	data.Summary = slices.Concat(detailRows(&sum.Summary, clients...), otherFailureRows(sum.Findings), data.Summary)
+	sum.Findings, sum.ProbeRuns = nil, nil
 
 	for i, f := range r.Findings {
 		violated, _ := property.Find(f.Example.Property)
 		row := findingRow{
-			Finding: &f,
-			Title:   cmp.Or(violated.Title, f.ID),
-			Rule:    violated.Statement,
-			Steps:   f.Example.Step,
-			Fails:   f.Fails(),
-			File:    fileText(&f),
+			Finding: &f, Title: title(&f), Rule: violated.Statement, Fails: f.Fails(), File: fileText(&f),
+			Steps: f.Shown().Step, Evidence: f.Shown().Evidence,
 		}
-		if f.Runs == 0 || f.Build != 0 {
+		if text := shrunkText(&f); text != "" {
+			row.Evidence = append(slices.Clip(row.Evidence), text)
+		}
+		if row.Fails {
+			row.Found = r.foundText(&f)
+		} else {
 			row.State = headline(&f)
 		}
-		file, err := replay.Load(f.ReplayFile)
-		if err == nil && row.Fails && i < runPagesMax && r.Session.CanRun(file.Spec) {
-			// The page needs a run that actually fails. Session.Replay looks for one by trying the file and random
-			// variations of it. The search may come up empty if the sweep used a different build.
-			r.Session.Known = f.ReplayKnown
-			if again := r.Session.Replay(file, false); again.State.Fails() {
-				if err := p.addRunPage(fmt.Sprint("page-", i), Explain(r.Session, again.File), &row); err != nil {
-					return err
-				}
+		data.Findings = append(data.Findings, row)
+
+		if i >= runPagesMax {
+			continue
+		}
+		if run := r.explain(&f); run != nil {
+			run.History = "" // Twenty visualizations would make the report slow to load.
+			if err := p.add(fmt.Sprint("page-", i), run.Write); err != nil {
+				return err
 			}
 		}
-		data.Findings = append(data.Findings, row)
 	}
 
 	if err := p.addJSON("night", data); err != nil {
@@ -113,15 +117,39 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	return p.write(w, "night.html", "page.css", "night.css", "lib.js", "night.js")
 }
 
-// addRunPage embeds a finding's run page and updates its row to match the shrunk run.
-func (p *page) addRunPage(id string, r *Run, row *findingRow) error {
-	run := &r.Timelines[0].Run
-	row.Title = cmp.Or(run.Title, row.Title)
-	row.Steps = run.Steps
+// title returns a sentence that says what went wrong in a finding.
+func title(f *sweep.Finding) string {
+	violated, _ := property.Find(f.Example.Property)
+	return cmp.Or(violated.Title, f.ID)
+}
 
-	run.Command = findingCommand(row.Finding, true)
-	r.History = "" // Twenty visualizations would make the report slow to load.
-	return p.add(id, r.Write)
+// foundText returns a sentence that says how often a finding failed, and with which code.
+func (r *Report) foundText(f *sweep.Finding) string {
+	for _, t := range r.Totals {
+		if t.OnlyClient() == f.Example.OnlyClient() && (f.Build == 0 || f.Build == t.Build) {
+			return fmt.Sprintf("%s, on %s.", frequency(f), t.Version())
+		}
+	}
+	return headline(f) + "."
+}
+
+// explain returns the page of the run in a finding's replay file. It returns nil if r.Session cannot run the file, or
+// does not get the run that the finding describes, which can happen if the sweep used a different build.
+func (r *Report) explain(f *sweep.Finding) *Run {
+	file, err := replay.Load(f.ReplayFile)
+	if err != nil || !f.Fails() || !r.Session.CanRun(file.Spec) {
+		return nil
+	}
+	r.Session.Known = f.ReplayKnown
+	again := r.Session.Replay(file, false) // Perhaps only one of the file's fuzzed runs fails.
+	got, want := &again.Result, f.Shown()
+	isSame := got.Step == want.Step && got.At == want.At || property.NeedsRepeat(want.Property)
+	if !again.State.Fails() || got.ID() != want.ID() || !isSame {
+		return nil
+	}
+	run := Explain(r.Session, again.File)
+	run.Timeline.Run.Command = f.Command
+	return run
 }
 
 // scenarioRows breaks a total down by scenario.

@@ -5,7 +5,7 @@
 const outcomes = ['released', 'granted', 'not-found', 'timed-out', 'busy', 'not-sent', 'indeterminate'];
 
 // drawPlot draws a run's latency plot. If zoomed contains events, it draws a box around their time range.
-function drawPlot(plot, title, steps, zoomed, width) {
+function drawPlot(plot, steps, zoomed, width) {
   const [left, top, bottom] = [76, 8, 148];
   const right = width - 10;
   const x = column => left + (right - left) * column / plot.columns;
@@ -37,7 +37,7 @@ function drawPlot(plot, title, steps, zoomed, width) {
   ];
 
   const key = (shape, name) => html('span', svg('svg.key', {width: 10, height: 10}, shape), name);
-  const caption = `Latency of the ${count(plot.operations, 'operation')} in ${title}`;
+  const caption = `Latency of the ${count(plot.operations, 'operation')} in the run`;
   return html('figure.plot',
     html('figcaption', html('span', html('b', caption + ': '), `steps 0 to ${steps}, 0 s to ${seconds(plot.end_ns)}`),
       outcomes.filter(name => plot.points[name])

@@ -33,7 +33,7 @@ type Report struct {
 	Night    string          // ID of the nightly run; empty if it has none
 	Began    time.Time       // when its first sweep or step began; zero if nothing counts
 	Totals   []*Total        // the sweeps that count, most failures first
-	Findings []sweep.Finding // their findings; see [sweep.Findings]
+	Findings []sweep.Finding // their findings; see [Findings]
 	Steps    []Step          // the other CI steps that count
 
 	// OtherNights lists the directories whose sweep or step belongs to another nightly run. If Mixed is set, no run was
@@ -84,8 +84,8 @@ func (r *Report) WriteJSON(w io.Writer) error {
 
 	for _, t := range r.Totals {
 		abridged := *t
-		abridged.Findings, abridged.Probes = nil, nil
-		doc.Sweeps = append(doc.Sweeps, total{Total: abridged, Commands: RuleCommands(&t.Total)})
+		abridged.Findings, abridged.Probes, abridged.ProbeRuns = nil, nil, nil
+		doc.Sweeps = append(doc.Sweeps, total{Total: abridged, Commands: RuleCommands(&t.Total, r.Findings)})
 		for _, s := range t.Shards {
 			doc.Directories = append(doc.Directories, directory{s.Dir, s.Flags.Shard, s.First, s.Seeds, s.Code, s.Verdict})
 		}

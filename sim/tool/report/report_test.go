@@ -52,7 +52,33 @@ func TestBrokenRuleInEveryFormat(t *testing.T) {
 func TestScorecardCountsEvaluations(t *testing.T) {
 	var c sweep.Total
 	c.Summary.Scorecard[rule.Backoff] = summary.Tally{Checked: 9, Exercised: 3, Evaluations: 1000}
-	require.Contains(t, ScorecardText(&c), "held in 3 seeds, 1,000 times")
+	require.Contains(t, ScorecardText(&c, nil), "held in 3 seeds, 1,000 times")
+}
+
+// Whatever failed, a line of the summary names it, and every line fits in a standard terminal.
+func TestSummaryNamesTheFailedCheck(t *testing.T) {
+	var c sweep.Total
+	for i := range c.Summary.Scorecard {
+		c.Summary.Scorecard[i] = summary.Tally{Checked: 9, Exercised: 9}
+	}
+	c.Summary.Scorecard[rule.Causes].Broken = 1
+	c.Summary.FaultyServer, c.Summary.Caught = 1_000_000, 1_000_000
+	c.Findings = []sweep.Finding{
+		{Runs: 1, Example: sim.Result{Property: "causes"}},
+		{Runs: 2, Example: sim.Result{Property: adapter.PropertyPanic}},
+	}
+	const id = "ends-sent:outcome-reached.not-sent:frame-sent"
+	c.Seeds, c.Violations = 60, map[string]sweep.Occurrences{id: {Runs: 40}}
+	for _, detailed := range []bool{false, true} {
+		text := SummaryText(&c, detailed) + KnownText(&c)
+		require.Contains(t, text, "  new         "+id+"=66.7% in 40")
+		require.Regexp(t, `\n  policy +14 of 15 policy rules held.*\n +broken: causes in 1 seed\n`, text)
+		require.Contains(t, text, "  other       failed: panic in 2 seeds\n")
+		for line := range strings.Lines(text) {
+			require.LessOrEqual(t, len(line)-1, 80, line)
+		}
+	}
+	require.Regexp(t, `(?s)policy rules.*\n  causes +broken in 1 of 9 seeds`, ScorecardText(&c, nil))
 }
 
 func TestReportsOmitWhatClientLacks(t *testing.T) {
@@ -69,13 +95,17 @@ func TestReportsOmitWhatClientLacks(t *testing.T) {
 func TestOnlyFailuresHaveCommands(t *testing.T) {
 	example := sim.Result{Seed: 7, Spec: sim.Spec{Scenario: scenario.Mixed(7)}}
 	f := &sweep.Finding{Runs: 1, ReplayFile: "/findings/a.replay", Example: example}
-	require.Equal(t, "go run ./cmd/ticketsim run 7", findingCommand(f, false))
-	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f, true))
+	require.Equal(t, "go run ./cmd/ticketsim run 7", findingCommand(f))
+	f.Recorded, f.Shrunk = &sim.Result{}, true
+	require.Equal(t, "go run ./cmd/ticketsim run 7 --shrink", findingCommand(f))
+	f.Shrunk = false // The file comes from an earlier sweep.
+	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f))
+	require.NotContains(t, headline(f), "seed")
 
-	f.Runs, f.Replay = 0, sweep.StillFails
-	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f, false))
+	f.Runs, f.Recorded, f.Replay = 0, nil, sweep.StillFails
+	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f))
 	for _, f.Replay = range []sweep.ReplayState{sweep.Passes, sweep.NotReproduced} {
-		require.Empty(t, findingCommand(f, true))
+		require.Empty(t, findingCommand(f))
 	}
 }
 
@@ -87,7 +117,7 @@ func TestCommandsKeepTheScenario(t *testing.T) {
 	c.Summary.Scorecard[rule.Match] = summary.Tally{Checked: 20, Exercised: 20, Broken: 10, FirstSeed: 7}
 	c.Violations = map[string]sweep.Occurrences{"match": {Runs: 10, FirstSeed: 7}}
 	c.Findings = []sweep.Finding{{ID: "values", Runs: 1, Example: sim.Result{Seed: 7, Spec: c.Spec}}}
-	require.Contains(t, ScorecardText(c), want)
+	require.Contains(t, ScorecardText(c, nil), want)
 	require.Contains(t, fmt.Sprint(knownRows(c)), want)
 
 	var announced strings.Builder

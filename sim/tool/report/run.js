@@ -1,32 +1,29 @@
-// The run page. It shows one timeline at a time: the shrunk run or the original run.
+// The run page. It shows the timeline of one run.
 
-const timelines = await Promise.all(
-  ['short', 'full'].filter(hasData).map(async id => readTimeline(id, await data(id))));
-const summaries = JSON.parse(await data('summaries')); // one for each timeline
+const timeline = readTimeline(await data('timeline'));
+const names = JSON.parse(await data('names')); // what identifies the run, such as its seed and scenario
+const summary = JSON.parse(await data('summary'));
 const visualization = await data('history'); // Porcupine's visualization, as an HTML document
-const plot = JSON.parse(await data('plot')); // latency plot for the last timeline, or null
+const plot = JSON.parse(await data('plot')); // latency plot, or null
 const byId = id => document.getElementById(id);
 const shortRun = 40; // runs with at most this many events have no overview strip and no lock or client filters
 const tinyRun = 20; // a run with at most this many events starts with all of them visible
 
 // page is the state of the user interface.
 const page = {
-  timeline: timelines[0],
-  view: undefined, // one of viewsOf(timeline)
+  view: undefined, // one of views
   opened: new Set(), // numbers of the events that the user expanded
   current: 0, // number of the current event
   rows: [],
   diagram: undefined,
 };
 
-const idOf = n => `${page.timeline.id}-${n}`;
+const idOf = n => `event-${n}`;
 const itemOf = n => document.getElementById(idOf(n));
-const nameOf = timeline =>
-  timelines.length === 1 ? 'the run' : `the ${timeline.id === 'full' ? 'original' : 'shrunk'} run`;
 const lastEvidence = ({evidence, events}) => Math.max(0, ...evidence.map(item => item.event ?? 0)) || events.length;
 
-// viewsOf returns the event filters available for a timeline. The last one shows everything.
-function viewsOf(timeline) {
+// makeViews returns the event filters. The last one shows everything.
+function makeViews() {
   const {excerpt} = timeline.run;
   const all = excerpt ? `steps ${excerpt.first_step} to ${excerpt.last_step}` : 'everything';
   const views = [{name: `${all}: ${count(timeline.events.length, 'event')}`, shows: () => true}];
@@ -43,6 +40,8 @@ function viewsOf(timeline) {
   return views;
 }
 
+const views = makeViews();
+
 // drawEvidence draws each piece of evidence with a link to its step.
 function drawEvidence({evidence, events}) {
   return evidence.map(({text, event}, i) => {
@@ -54,26 +53,24 @@ function drawEvidence({evidence, events}) {
 const badge = number => html('i.badge', {title: `evidence ${number}`}, number);
 
 function drawHeader() {
-  const {run} = page.timeline;
+  const {run} = timeline;
   const verdict = {assumption: 'broken assumption: '}[run.verdict] ?? run.verdict + ': ';
-  const origin = run.seed ? [`seed ${run.seed}`, `scenario ${run.scenario}`] : [`scope ${run.scenario}`];
   fill(document.querySelector('header'),
     html('p.where',
-      ['ticketsim', ...origin].map(text => html('span', text)),
+      ['ticketsim', ...names].map(text => html('span', text)),
       run.client && html('span', `client ${run.client}`),
       run.driver && html('span', `driver ${run.driver}`),
       run.property && html('span', verdict, html('b', run.property))),
     html('h1', keepUnits(run.title ?? 'This run passes.')),
     run.statement && html('p.rule', html('b', 'Property: '), run.statement),
     html('div.evidence',
-      drawEvidence(page.timeline),
+      drawEvidence(timeline),
       run.command && command(run.command)),
     html('details.tested', html('summary', 'What this run tested, and its parameters'),
-      drawSummary(summaries[timelines.indexOf(page.timeline)])));
+      drawSummary(summary)));
 }
 
 function drawViews() {
-  const other = timelines.find(timeline => timeline !== page.timeline);
   const choose = view => () => {
     page.view = view;
     page.opened.clear();
@@ -81,22 +78,14 @@ function drawViews() {
     drawLines();
   };
 
-  const change = () => {
-    show(other);
-    select(page.current);
-  };
-
   fill(byId('views'), html('span', 'Show'),
-    viewsOf(page.timeline).map(view =>
-      button(view.name, choose(view), {'aria-pressed': String(view.name === page.view.name)})),
-    html('span.others',
-      visualization && button('the history in Porcupine', () => openPage(visualization)),
-      other && button(`${nameOf(other)}: ${count(other.run.steps, 'step')}`, change)));
+    views.map(view => button(view.name, choose(view), {'aria-pressed': String(view === page.view)})),
+    html('span.others', visualization && button('the history in Porcupine', () => openPage(visualization))));
 }
 
 // drawLines draws the event list and the sequence diagram beside it.
 function drawLines() {
-  const {timeline, view, opened} = page;
+  const {view, opened} = page;
   const list = byId('lines');
   page.diagram?.remove();
   page.rows = rowsOf(timeline, event => view.shows(event) || opened.has(event.n));
@@ -112,7 +101,7 @@ function drawLines() {
   list.style.setProperty('--digits', digits);
   fill(list, blocks);
   const shown = page.rows.filter(row => row.event).map(row => row.event);
-  fill(byId('span'), shown.length > 0 && [html('b', `Diagram of ${nameOf(timeline)}: `), spanOf(shown)]);
+  fill(byId('span'), shown.length > 0 && [html('b', 'Diagram of the run: '), spanOf(shown)]);
   fill(byId('lanes'), drawHeads(timeline, lanes, layout));
   page.diagram = new Diagram(timeline, page.rows, layout, list);
   mark(page.current);
@@ -124,7 +113,6 @@ function drawRow(row) {
   if (row.hidden) return drawFold(row);
   if (row.log) return drawLog(row.log);
   const {event, starts} = row;
-  const {timeline} = page;
   const numbers = timeline.badges.get(event.n) ?? [];
   const text = numbers.length > 0 ? event.text : event.brief ?? event.text; // never abbreviate evidence
 
@@ -160,7 +148,6 @@ function unfold({hidden, next}) {
 
 // mark makes event n the current one and shows its step in the side panel.
 function mark(n) {
-  const {timeline} = page;
   const event = timeline.events[n - 1];
   const item = itemOf(n);
   const before = document.querySelector('[aria-current]');
@@ -178,7 +165,6 @@ function mark(n) {
 // select moves the focus to event n. If the event is hidden, it is revealed along with its neighbors. select also
 // updates the URL, but debounces the update because browsers rate-limit the History API.
 function select(n) {
-  const {timeline} = page;
   if (!timeline.events[n - 1]) return;
   if (!itemOf(n)) {
     for (const near of timeline.events.slice(Math.max(0, n - 4), n + 3)) page.opened.add(near.n);
@@ -192,7 +178,7 @@ function select(n) {
 }
 
 // causeOf and effectOf follow the event's message if it has one, and otherwise its causal links.
-const messageOf = event => page.timeline.messages[event.message - 1];
+const messageOf = event => timeline.messages[event.message - 1];
 
 function causeOf(event) {
   const message = messageOf(event);
@@ -202,7 +188,7 @@ function causeOf(event) {
 function effectOf(event) {
   const message = messageOf(event);
   if (message?.sent === event.n && message.read) return message.read;
-  const effects = page.timeline.events.filter(other => other.causes?.includes(event.n));
+  const effects = timeline.events.filter(other => other.causes?.includes(event.n));
   return (effects.find(other => other.causal) ?? effects[0])?.n;
 }
 
@@ -221,42 +207,25 @@ function pressKey(press) {
   select(keys[press.key]());
 }
 
-// show switches the page to a timeline.
-function show(timeline) {
-  page.timeline = timeline;
-  page.opened.clear();
-  page.view = viewsOf(timeline).at(timeline.events.length > tinyRun ? 0 : -1);
-  page.current = lastEvidence(timeline);
-  drawHeader();
-  drawOverview();
-  drawViews();
-  drawLines();
-}
-
 function drawOverview() {
-  const {timeline} = page;
   const strip = byId('strip');
-  const original = timelines.at(-1);
-  const zoomed = timeline === original && timeline.run.excerpt && timeline.complete;
-  fill(byId('latency'), plot && drawPlot(plot, nameOf(original), original.run.steps, zoomed, strip.clientWidth));
+  const zoomed = timeline.run.excerpt && timeline.complete;
+  fill(byId('latency'), plot && drawPlot(plot, timeline.run.steps, zoomed, strip.clientWidth));
   fill(strip, timeline.complete.length > shortRun && [
-    html('p.caption', html('b', `Overview of ${nameOf(timeline)}: `), spanOf(timeline.complete),
+    html('p.caption', html('b', 'Overview of the run: '), spanOf(timeline.complete),
       '; events are evenly spaced, so time is not to scale'),
     drawStrip(timeline, strip.clientWidth, select)]);
 }
 
 // follow selects the event identified by the URL fragment.
 function follow() {
-  const [, id, n] = location.hash.match(/^#(\w+)-(\d+)$/) ?? [];
-  const timeline = timelines.find(timeline => timeline.id === id);
-  if (!timeline) return;
-  if (timeline !== page.timeline) show(timeline);
-  select(+n);
+  const [, n] = location.hash.match(/^#event-(\d+)$/) ?? [];
+  if (n) select(+n);
 }
 
 function drawLegend() {
   const message = (fate, origin) => svg('svg', {width: 64, height: 16}, drawMessage({fate, origin}, -4, 8, 66, 8));
-  const band = kind => svg('svg', {width: 16, height: 16}, drawBand(timelines[0], {kind, slot: 0}, 8, 1, 15, 30));
+  const band = kind => svg('svg', {width: 16, height: 16}, drawBand(timeline, {kind, slot: 0}, 8, 1, 15, 30));
   const shapes = [
     [message('read'), 'arrived'],
     [message('lost'), 'lost'],
@@ -267,14 +236,14 @@ function drawLegend() {
       dials: 'not open'})
       .map(([kind, name]) => [band(kind), name]),
   ];
-  const names = new Map(timelines.flatMap(timeline => [...timeline.run.locks, ...timeline.run.legend ?? []])
+  const fullNames = new Map([...timeline.run.locks, ...timeline.run.legend ?? []]
     .filter(({name, full}) => name !== full).map(({name, full, quoted}) => [name, quoted ?? full]));
   const key = name => html('kbd', name);
   fill(byId('legend'),
     html('div.shapes.lock0', shapes.map(([shape, name]) => html('span', shape, name))),
     html('p', key('↑'), key('↓'), ' step ', key('←'), key('→'), ' cause, effect'),
-    names.size > 0 && html('details', html('summary', 'Full names'),
-      html('dl', [...names].map(([name, full]) => [html('dt', name), html('dd', full)]))));
+    fullNames.size > 0 && html('details', html('summary', 'Full names'),
+      html('dl', [...fullNames].map(([name, full]) => [html('dt', name), html('dd', full)]))));
 }
 
 // eventAt returns the number of the event under the pointer, as a string, or undefined.
@@ -292,7 +261,12 @@ byId('lines').addEventListener('pointermove', move => {
 });
 
 drawLegend();
-show(timelines[0]);
+page.view = views.at(timeline.events.length > tinyRun ? 0 : -1);
+page.current = lastEvidence(timeline);
+drawHeader();
+drawOverview();
+drawViews();
+drawLines();
 follow();
 document.fonts.ready.then(drawLines);
 

@@ -15,35 +15,57 @@ import (
 // A scoreRow is one line of a scorecard. Every format renders the same rows.
 type scoreRow struct {
 	Rule      string         `json:"rule"`
+	Policy    bool           `json:"policy"` // the rule belongs to the core's policy rather than the contract
 	Statement string         `json:"statement"`
 	Status    summary.Status `json:"status"`
 	Detail    string         `json:"detail"`  // text that follows Status, such as "in 12 seeds"; may be empty
-	Command   string         `json:"command"` // reproduces the first violation; empty unless the rule is broken
+	Command   string         `json:"command"` // reproduces a violation; empty unless the rule is broken
 	Known     bool           `json:"known"`   // the rule is broken, but only by known violations
 }
 
 func (r *scoreRow) result() string { return strings.TrimSpace(string(r.Status) + " " + r.Detail) }
 
-func scoreRows(c *sweep.Total) (rows []scoreRow) {
-	for i, t := range c.Summary.Scorecard {
-		id := rule.Contract[i].ID
-		row := scoreRow{Rule: id, Statement: rule.Contract[i].Text, Status: t.Status()}
+// scoreRows returns a row for each contract rule, and for each policy rule if the policy was checked. If one of the
+// given findings is a violation of a rule, the rule's row repeats that finding's command.
+func scoreRows(c *sweep.Total, findings []sweep.Finding) (rows []scoreRow) {
+	listed := rule.OfContract
+	if c.Summary.Scorecard.Checked(rule.OfPolicy) {
+		listed = rule.Every
+	}
+	for i := range listed.All {
+		t, id := c.Summary.Scorecard[i], i.String()
+		row := scoreRow{Rule: id, Policy: rule.OfPolicy.Has(i), Statement: rule.Invariants[i].Text, Status: t.Status()}
 		switch row.Status {
 		case summary.Held:
-			row.Detail = "in " + Plural(t.Exercised, "seed") + ", " + Plural(t.Evaluations, "time")
+			row.Detail = "in " + Plural(t.Exercised, "seed")
+			if !row.Policy {
+				row.Detail += ", " + Plural(t.Evaluations, "time")
+			}
 		case summary.NotObservable:
 			row.Detail = "for this kind of client"
 		case summary.Broken:
-			row.Detail = fmt.Sprintf("in %s of %s, first in seed %d",
-				FormatNumber(t.Broken), Plural(t.Exercised, "seed"), t.FirstSeed)
+			row.Detail = fmt.Sprintf("in %s of %s", FormatNumber(t.Broken), Plural(t.Exercised, "seed"))
+			if row.Command = commandAmong(findings, c, id); row.Command == "" {
+				row.Detail += fmt.Sprint(", first in seed ", t.FirstSeed)
+				row.Command = ruleCommand(c, id, t.FirstSeed)
+			}
 			if row.Known = onlyKnown(c, id); row.Known {
 				row.Detail += " (known)"
 			}
-			row.Command = ruleCommand(c, id, t.FirstSeed)
 		}
 		rows = append(rows, row)
 	}
 	return rows
+}
+
+// commandAmong returns the command of the first finding in which c's client violates the given rule, or "".
+func commandAmong(findings []sweep.Finding, c *sweep.Total, id string) string {
+	for _, f := range findings {
+		if f.Runs > 0 && f.Example.Property == id && f.Example.OnlyClient() == c.OnlyClient() {
+			return f.Command
+		}
+	}
+	return ""
 }
 
 // ruleCommand returns a command that reruns a seed to reproduce a violation of the given rule, even if it is a known
@@ -57,7 +79,7 @@ func ruleCommand(c *sweep.Total, id string, seed uint64) string {
 	}
 	s := c.Spec
 	s.Checks = spec.Checks(rule.SetOf(id))
-	for i := range (rule.SetOf(id) & rule.OfContract).All {
+	for i := range rule.SetOf(id).All {
 		if c.Summary.Scorecard[i].Unobservable > 0 { // The rule cannot be selected by itself for this client.
 			s.Checks = c.Checks
 		}
@@ -65,10 +87,11 @@ func ruleCommand(c *sweep.Total, id string, seed uint64) string {
 	return SeedCommand(seed, s)
 }
 
-// RuleCommands maps each invariant violated in c to a command that reproduces its first violation.
-func RuleCommands(c *sweep.Total) map[string]string {
+// RuleCommands maps each invariant violated in c to a command that reproduces a violation. It prefers the commands of
+// the given [Findings].
+func RuleCommands(c *sweep.Total, findings []sweep.Finding) map[string]string {
 	commands := map[string]string{}
-	for _, row := range scoreRows(c) {
+	for _, row := range scoreRows(c, findings) {
 		if row.Command != "" {
 			commands[row.Rule] = row.Command
 		}
@@ -76,12 +99,16 @@ func RuleCommands(c *sweep.Total) map[string]string {
 	return commands
 }
 
-// ScorecardText returns a table with the status of every invariant in c, and a command for each broken one.
-func ScorecardText(c *sweep.Total) string {
+// ScorecardText returns a table with the status of every invariant in c, and a command for each broken one;
+// see [RuleCommands].
+func ScorecardText(c *sweep.Total, findings []sweep.Finding) string {
 	const format = "  %-20s  %s\n"
 	var b strings.Builder
 	b.WriteString("contract rules, and how many seeds exercised each:\n")
-	for _, row := range scoreRows(c) {
+	for i, row := range scoreRows(c, findings) {
+		if i == rule.NumContract {
+			b.WriteString("policy rules, which apply only to our core:\n")
+		}
 		fmt.Fprintf(&b, format, row.Rule, row.result())
 		if row.Command != "" {
 			fmt.Fprintf(&b, format, "", row.Command)
@@ -90,49 +117,52 @@ func ScorecardText(c *sweep.Total) string {
 	return b.String()
 }
 
-// briefRuleRows counts the contract rules by status and lists the broken ones. It does not count policy rules.
-func briefRuleRows(s *summary.Scorecard) []row {
-	if len(s.With(summary.NotChecked)) == len(s) {
-		return []row{{Label: "rules", Items: []string{string(summary.NotChecked)}}}
+// ruleRows summarizes the contract, and the policy if it was checked.
+func ruleRows(s *summary.Scorecard, detailed bool) []row {
+	rows := []row{{Label: "rules", Items: []string{string(summary.NotChecked)}}}
+	if s.Checked(rule.OfContract) {
+		rows = groupRows(s, rule.OfContract, "rules", "contract", detailed)
 	}
+	if s.Checked(rule.OfPolicy) {
+		rows = append(rows, groupRows(s, rule.OfPolicy, "policy", "policy", detailed)...)
+	}
+	return rows
+}
 
-	counts := []string{fmt.Sprintf("%d of %d contract rules held", len(s.With(summary.Held)), len(s))}
+// groupRows counts a group of rules by status and lists the broken ones. If detailed is set, it also lists the untested
+// rules and the least-exercised rule that held.
+func groupRows(s *summary.Scorecard, group rule.Set, label, name string, detailed bool) []row {
+	counts := []string{fmt.Sprintf("%d of %d %s rules held", len(s.With(summary.Held, group)), group.Len(), name)}
 	for _, status := range []summary.Status{summary.NotExercised, summary.NotObservable, summary.NotChecked} {
-		if n := len(s.With(status)); n > 0 {
+		if n := len(s.With(status, group)); n > 0 {
 			counts = append(counts, fmt.Sprintf("%d %s", n, status))
 		}
 	}
-	rows := []row{{Label: "rules", Items: counts}}
+	rows := []row{{Label: label, Items: counts}}
 
 	var broken []string
-	for i, t := range s {
-		if t.Broken > 0 {
-			broken = append(broken, rule.Contract[i].ID+" in "+Plural(t.Broken, "seed"))
+	var rarest string
+	var fewest uint64
+	for i := range group.All {
+		switch t := &s[i]; {
+		case t.Broken > 0:
+			broken = append(broken, i.String()+" in "+Plural(t.Broken, "seed"))
+		case t.Exercised > 0 && t.Checked > 1 && (rarest == "" || t.Exercised < fewest):
+			rarest, fewest = i.String(), t.Exercised
 		}
 	}
 	if broken != nil {
 		rows = append(rows, row{Items: withHeading(string(summary.Broken), broken)})
 	}
-	return rows
-}
-
-// ruleRows is like briefRuleRows, but also lists the untested rules and the least-exercised rule that held.
-func ruleRows(s *summary.Scorecard) []row {
-	rows := briefRuleRows(s)
-
-	rarest := -1
-	for i, t := range s {
-		if t.Status() == summary.Held && t.Checked > 1 && (rarest < 0 || t.Exercised < s[rarest].Exercised) {
-			rarest = i
-		}
-	}
-	if rarest >= 0 {
-		seeds := Plural(s[rarest].Exercised, "seed")
-		rows[0].Items = append(rows[0].Items, fmt.Sprintf("the rarest (%s) in %s", rule.Contract[rarest].ID, seeds))
+	if !detailed {
+		return rows
 	}
 
+	if rarest != "" {
+		rows[0].Items = append(rows[0].Items, fmt.Sprintf("the rarest (%s) in %s", rarest, Plural(fewest, "seed")))
+	}
 	for _, status := range []summary.Status{summary.NotExercised, summary.NotObservable} {
-		if ids := s.With(status); ids != nil {
+		if ids := s.With(status, group); ids != nil {
 			rows = append(rows, row{Items: withHeading(string(status), ids)})
 		}
 	}
@@ -140,17 +170,20 @@ func ruleRows(s *summary.Scorecard) []row {
 }
 
 // scorecardMarkdown renders the scorecard as a table, which is collapsed unless a rule is broken.
-func scorecardMarkdown(c *sweep.Total) string {
+func scorecardMarkdown(c *sweep.Total, findings []sweep.Finding) string {
 	var b strings.Builder
 	b.WriteString("| rule | result | to reproduce |\n|---|---|---|\n")
-	for _, row := range scoreRows(c) {
+	for _, row := range scoreRows(c, findings) {
+		if row.Policy {
+			row.Rule += " (policy)"
+		}
 		if row.Status == summary.Broken {
 			fmt.Fprintf(&b, "| **%s** | %s | <code>%s</code> |\n", row.Rule, row.result(), escapeMarkdown(row.Command))
 		} else {
 			fmt.Fprintf(&b, "| %s | %s | |\n", row.Rule, row.result())
 		}
 	}
-	if c.Summary.Scorecard.With(summary.Broken) != nil {
+	if c.Summary.Scorecard.With(summary.Broken, rule.Every) != nil {
 		return "\n" + b.String()
 	}
 	return "\n<details><summary>Scorecard</summary>\n\n" + b.String() + "\n</details>\n"
@@ -158,9 +191,9 @@ func scorecardMarkdown(c *sweep.Total) string {
 
 // scorecardSuite renders the scorecard as a JUnit suite with one test case per rule. Untested rules and rules with only
 // known violations are marked as skipped.
-func scorecardSuite(name string, c *sweep.Total) junitSuite {
+func scorecardSuite(name string, c *sweep.Total, findings []sweep.Finding) junitSuite {
 	s := junitSuite{Name: "rules of " + name}
-	for _, row := range scoreRows(c) {
+	for _, row := range scoreRows(c, findings) {
 		switch test := s.testCase(row.Rule); {
 		case row.Status == summary.Held:
 			test.Output = row.result()

@@ -9,9 +9,12 @@ import (
 
 	"ticketing/model"
 	"ticketing/model/fault"
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/property"
 	"ticketing/sim/summary"
+	"ticketing/sim/tool/sweep"
 )
 
 // A row is a labeled list of items. All output formats render summaries and parameters from the same rows, which keeps
@@ -21,11 +24,17 @@ type row struct {
 	Items []string `json:"items"`
 }
 
-// SummaryText formats s as about five indented lines. They show how many operations ran, what effects the main faults
-// had, and what each checker found.
-func SummaryText(s *summary.Summary) string { return rowsText(briefRows(s)) }
+// SummaryText formats a sweep's total as a few indented lines. They show how many operations ran, what effects the main
+// faults had, and what each check found. If detailed is set, they include every counter and the client's name.
+func SummaryText(t *sweep.Total, detailed bool) string {
+	rows := briefRows(&t.Summary)
+	if detailed {
+		rows = detailRows(&t.Summary, t.ClientName())
+	}
+	return rowsText(append(rows, otherFailureRows(t.Findings)...))
+}
 
-// DetailsText is like [SummaryText], but includes every counter in s and the client name from spec.
+// DetailsText is like a detailed [SummaryText], but for one run.
 func DetailsText(spec sim.Spec, s *summary.Summary) string {
 	return rowsText(detailRows(s, spec.ClientName()))
 }
@@ -50,7 +59,7 @@ func briefRows(s *summary.Summary) []row {
 		delete(histories, summary.Vacuous)
 	}
 	rows = append(rows, historyRows(histories)...)
-	rows = append(rows, briefRuleRows(&s.Scorecard)...)
+	rows = append(rows, ruleRows(&s.Scorecard, false)...)
 	return append(rows, selfTestRows(s)...)
 }
 
@@ -70,8 +79,31 @@ func detailRows(s *summary.Summary, clients ...string) []row {
 		rows = append(rows, row{Label: "injected", Items: countItems(s.Faults, otherFaults, Plural[uint64])})
 	}
 	rows = append(rows, historyRows(s.Histories)...)
-	rows = append(rows, ruleRows(&s.Scorecard)...)
+	rows = append(rows, ruleRows(&s.Scorecard, true)...)
 	return append(rows, selfTestRows(s)...)
+}
+
+// otherFailureRows counts the failing seeds that neither Porcupine's row nor a rule's accounts for, such as panics.
+func otherFailureRows(findings []sweep.Finding) []row {
+	runs := map[string]uint64{}
+	for _, f := range findings {
+		if id := f.Example.Property; rule.SetOf(id) == 0 && !property.OfHistory(id) {
+			runs[id] += f.Runs
+		}
+	}
+	var items []string
+	for _, id := range slices.Sorted(maps.Keys(runs)) {
+		items = append(items, id+" in "+Plural(runs[id], "seed"))
+	}
+	if items == nil {
+		return nil
+	}
+	return []row{{Label: "other", Items: withHeading("failed", items)}}
+}
+
+// totalRows returns the detailed rows for a sweep in a report.
+func totalRows(t *sweep.Total, client string) []row {
+	return slices.Concat(detailRows(&t.Summary, client), otherFailureRows(t.Findings), knownRows(t))
 }
 
 func faultsRow(e summary.Effects) row {
@@ -161,11 +193,19 @@ func parameterRows(params []trace.Parameter) (rows []row) {
 	return rows
 }
 
-// rowsText renders rows in two columns, wrapping long lines only between items.
+// rowsText renders rows in two columns. It wraps long lines between items, and after a row's heading. It breaks an item
+// only if the item is longer than a line and is not a command.
 func rowsText(rows []row) (text string) {
+	const indent = 14
 	for _, r := range rows {
-		items := strings.ReplaceAll(strings.Join(r.Items, ",\n"), " ", trace.NoBreak)
-		text += trace.Wrap(fmt.Sprintf("  %-10s  %s", r.Label, strings.ReplaceAll(items, "\n", " ")), 14)
+		items := slices.Clone(r.Items)
+		for i, item := range items {
+			if indent+len(item+",") <= trace.NarrowColumns || strings.HasPrefix(item, Program) {
+				items[i] = strings.ReplaceAll(item, " ", trace.NoBreak)
+			}
+		}
+		items[0] = strings.Replace(items[0], ":"+trace.NoBreak, ": ", 1)
+		text += trace.WrapNarrow(fmt.Sprintf("  %-10s  %s", r.Label, strings.Join(items, ", ")), indent)
 	}
 	return text
 }

@@ -24,11 +24,28 @@ func Describe(r *sim.Result) string {
 	if p, ok := property.Find(r.Property); ok {
 		text += ": " + p.Statement
 	}
-	text = trace.Wrap(text, 8)
+	text = trace.WrapNarrow(text, 8)
 	for _, line := range r.Evidence {
-		text += trace.Wrap("    "+line, 8)
+		text += trace.WrapNarrow("    "+line, 8)
 	}
 	return fmt.Sprintf("%s    in step %d, at %s s\n", text, r.Step, trace.Seconds(r.At))
+}
+
+// ShrunkText describes how a run of the given length and scenario was shrunk to r, as in "shrunk from 300 steps to 12".
+func ShrunkText(steps int64, scenario string, r *sim.Result) string {
+	text := fmt.Sprintf("shrunk from %s to %s", Plural(steps, "step"), FormatNumber(r.Step))
+	if r.Scenario != scenario {
+		text += fmt.Sprintf(", in the scenario %s instead of %s", r.Scenario, scenario)
+	}
+	return text
+}
+
+// shrunkText returns the [ShrunkText] of f's example, or "" if it was not shrunk.
+func shrunkText(f *sweep.Finding) string {
+	if !f.Shrunk {
+		return ""
+	}
+	return ShrunkText(f.Example.Step, f.Example.Scenario, f.Recorded)
 }
 
 // logText formats the lines of [sim.Result.Log] with their step numbers. It is used when there is no timeline to show.
@@ -68,25 +85,24 @@ func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
 // textFindingsMax keeps the output of WriteFindings on one screen.
 const textFindingsMax = 6
 
-// WriteFindings writes up to six findings as text. Findings that still fail are followed by a command that reproduces
-// them. Only the first finding is described in full, and only if it still fails. Write errors are ignored.
-func WriteFindings(w io.Writer, findings []sweep.Finding) {
+// WriteFindings writes up to six of the given [Findings] as text. Those that still fail are followed by their
+// commands. Only the first finding is described in full, and only if it still fails. Write errors are ignored.
+// The line function formats each headline, including its newline.
+func WriteFindings(w io.Writer, findings []sweep.Finding, line func(string) string) {
 	separator := "\n"
 	for i, f := range findings {
 		fmt.Fprint(w, separator)
 		separator = ""
 
-		command := findingCommand(&f, true)
 		switch {
 		case i == textFindingsMax:
 			fmt.Fprintf(w, "%s: use --json to see them all\n", Plural(len(findings)-i, "more finding"))
 			return
 		case i == 0 && f.Fails():
-			fmt.Fprintf(w, "%s:\n%s%s\n", headline(&f), details(&f), cmp.Or(command, noCommand))
+			fmt.Fprintf(w, "%s%s%s\n", line(headline(&f)+":"), details(&f), cmp.Or(f.Command, noCommand))
 			separator = "\n"
 		default:
-			fmt.Fprintf(w, "%s: %s\n    %s\n",
-				headline(&f), f.ID, cmp.Or(command, fileText(&f), noCommand))
+			fmt.Fprintf(w, "%s    %s\n", line(headline(&f)+": "+f.ID), cmp.Or(f.Command, fileText(&f), noCommand))
 		}
 	}
 }
@@ -95,16 +111,25 @@ const noCommand = "no seed or replay file reproduces this by itself"
 
 // headline summarizes a finding in a few words, such as "12 runs fail like seed 7" or "no longer reproduces".
 func headline(f *sweep.Finding) string {
-	code := AtCommit(f.Commit) + onBuild(f)
-	switch {
-	case f.Runs == 1:
-		return fmt.Sprintf("1 run fails like seed %d%s", f.Example.Seed, code)
-	case f.Runs > 1:
-		return fmt.Sprintf("%s runs fail like seed %d%s", FormatNumber(f.Runs), f.Example.Seed, code)
-	case f.Fails(), f.Replay == sweep.Unreadable:
-		return "replay of an earlier finding: " + string(f.Replay) + code
+	if f.Fails() || f.Replay == sweep.Unreadable {
+		return frequency(f) + AtCommit(f.Commit) + onBuild(f)
 	}
 	return string(f.Replay) + onBuild(f)
+}
+
+// frequency says how often a finding failed, and names its example.
+func frequency(f *sweep.Finding) string {
+	example := fmt.Sprint("seed ", f.Example.Seed)
+	if showsFile(f) {
+		example = "an earlier finding"
+	}
+	switch f.Runs {
+	case 0:
+		return "replay of an earlier finding: " + string(f.Replay)
+	case 1:
+		return "1 run fails like " + example
+	}
+	return FormatNumber(f.Runs) + " runs fail like " + example
 }
 
 // onBuild returns a suffix that identifies f's build, or "" if all findings come from the same build.
@@ -120,19 +145,25 @@ func details(f *sweep.Finding) string {
 	if !f.Fails() {
 		return fileText(f) + "\n"
 	}
-	text := Describe(&f.Example) + logText(&f.Example)
+	text := Describe(f.Shown()) + logText(f.Shown())
+	if shrunk := shrunkText(f); shrunk != "" {
+		text += trace.WrapNarrow("    "+shrunk, 8)
+	}
 	if f.Runs == 0 {
 		text += "    its ID is " + f.ID + "\n" // The summary lists only the IDs that seeds hit.
 		if f.Note != "" {
-			text += trace.Wrap("    "+fileText(f), 8)
+			text += trace.WrapNarrow("    "+fileText(f), 8)
 		}
 		return text
 	}
 	runs := "    runs by scenario: " + runsByScenario(f)
 	if f.FaultyServer {
-		runs += "; all of these runs had a faulty server, so use --shrink to see whether the failure depends on it"
+		runs += "; all of these runs had a faulty server"
 	}
-	return text + trace.Wrap(runs, 8)
+	if f.FaultyServer && f.Recorded == nil {
+		runs += ", so use --shrink to see whether the failure depends on it"
+	}
+	return text + trace.WrapNarrow(runs, 8)
 }
 
 // fileText describes the result of replaying f's file. If the sweep's own seeds hit f, it returns "".

@@ -1,8 +1,8 @@
 // The run page's data model. It parses a timeline and derives the diagram's lanes, bands and rows.
 
 // readTimeline parses the JSON lines of a run. Package timeline documents the format.
-function readTimeline(id, text) {
-  const timeline = {id, events: [], messages: [], connections: [], evidence: [], steps: new Map()};
+function readTimeline(text) {
+  const timeline = {events: [], messages: [], connections: [], evidence: [], steps: new Map()};
   const lists = {
     event: timeline.events,
     message: timeline.messages,

@@ -50,7 +50,7 @@ func (b batch) runOn(primary, verifier *Session) (sum Sum) {
 			break
 		}
 	}
-	sum.Probes = primary.runner.TakeProbes()
+	sum.Probes, sum.ProbeRuns = primary.runner.TakeProbes()
 	return sum
 }
 

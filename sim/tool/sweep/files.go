@@ -33,7 +33,8 @@ type CommentFunc func(*Session, *replay.File, *sim.Result) string
 // A savedFile is a replay file that reproduces a failure.
 type savedFile struct {
 	name  string
-	known spec.Known // see Finding.ReplayKnown
+	known spec.Known  // see Finding.ReplayKnown
+	run   *sim.Result // see Finding.Recorded
 }
 
 // Replay runs every replay file in the directory and saves the outcomes in the Result. Any other failure that turns up
@@ -99,7 +100,7 @@ func (s *Store) runFile(name string) (f Finding, others []Recording) {
 		// Use the recorded failure as the example, since a passing result would not show what was fixed.
 		r.Result = sim.Result{Spec: file.Spec, Verdict: file.Verdict, Property: file.Property, Symptom: file.Symptom}
 	case file.Expects(r.Result):
-		s.files[r.Result.ID()] = savedFile{name, f.ReplayKnown}
+		s.files[r.Result.ID()] = savedFile{name, f.ReplayKnown, abridge(r.Result)}
 	}
 	f.setExample(&r.Result)
 	if r.Result.Verdict == sim.Pass { // There is no failure ID.
@@ -119,7 +120,7 @@ func (s *Store) saveOther(run Recording) error {
 	f.Note = "found while checking an earlier finding"
 	f.setExample(&run.Result)
 	s.result.Replayed = append(s.result.Replayed, f)
-	s.files[f.ID] = savedFile{name, f.ReplayKnown}
+	s.files[f.ID] = savedFile{name, f.ReplayKnown, abridge(run.Result)}
 
 	session := s.session.fresh()
 	defer session.Close()
@@ -145,10 +146,10 @@ func (s *Store) saveSeeds() error {
 			if err := file.Save(s.path(saved.name)); err != nil {
 				return err
 			}
-			saved.known = f.Example.Known
+			saved.known, saved.run = f.Example.Known, nil
 			s.files[f.ID] = saved
 		}
-		f.ReplayFile, f.ReplayKnown = saved.name, saved.known
+		f.ReplayFile, f.ReplayKnown, f.Recorded, f.Shrunk = saved.name, saved.known, saved.run, false
 	}
 	return nil
 }
@@ -218,6 +219,7 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 	}
 	session := s.session.fresh()
 	defer session.Close()
+	session.Known = f.Example.Known // The finding's command lists only these, and must shrink to the same run.
 	file, res, err := replay.Record(session, f.Example.Seed, ConfigOf(&f.Example))
 	if err != nil {
 		return err
@@ -228,8 +230,9 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 
 	// Some runs, such as crashes, cannot be shrunk. Save the full recording instead, if it is small enough.
 	short, end, err := session.Shrink(ctx, file)
+	isShrunk := err == nil && isSmall(short)
 	switch {
-	case err == nil && isSmall(short):
+	case isShrunk:
 		file, res, _ = short.Replay(session, sim.Config{}) // The comment must describe the shrunk run.
 	case !isSmall(file):
 		file = replay.OfSeed(&res)
@@ -238,6 +241,9 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 		return nil
 	}
 	f.ReplayKnown = res.Known
+	if isShrunk {
+		f.Recorded, f.Shrunk = abridge(res), true
+	}
 	return s.saveRun(session, f.ReplayFile, Recording{res, file}, end.Note(1))
 }
 

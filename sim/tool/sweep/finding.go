@@ -24,6 +24,11 @@ type Finding struct {
 	ReplayFile   string            `json:"replay_file,omitempty"`   // path to the replay file, if any
 	ReplayKnown  spec.Known        `json:"replay_known,omitempty"`  // the known violations that precede its failure
 
+	// Recorded is the run in ReplayFile, if it differs from Example. If Shrunk is set, it is the result of shrinking
+	// Example. Otherwise the file comes from an earlier sweep.
+	Recorded *sim.Result `json:"recorded,omitempty"`
+	Shrunk   bool        `json:"shrunk,omitempty"`
+
 	// Replay is the outcome of running ReplayFile, and Note explains it. They are set only if the finding comes from a
 	// replay file, in which case Runs is 0.
 	Replay ReplayState `json:"replay,omitempty"`
@@ -34,12 +39,15 @@ type Finding struct {
 	Commit string   `json:"commit,omitempty"`
 	Build  sim.Hash `json:"build,omitzero"`
 
-	// Command is a shell command that reproduces the failure, or empty if there is none. Package report sets it.
+	// Command is a shell command that reproduces [Finding.Shown], or empty if there is none. Package report sets it.
 	Command string `json:"command,omitempty"`
 }
 
 // Fails reports whether the failure still occurs.
 func (f *Finding) Fails() bool { return f.Runs > 0 || f.Replay.Fails() }
+
+// Shown returns the run that reports use to illustrate f.
+func (f *Finding) Shown() *sim.Result { return cmp.Or(f.Recorded, &f.Example) }
 
 // findingOf returns a finding consisting of the single run r.
 func findingOf(r *sim.Result) Finding {
@@ -53,17 +61,19 @@ func findingOf(r *sim.Result) Finding {
 }
 
 // setExample stores a copy of r as f's example and updates f.ID to match.
-func (f *Finding) setExample(r *sim.Result) {
-	f.ID = r.ID()
-	f.Example = *r
-	f.Example.Evidence = slices.Clone(r.Evidence) // The runner may reuse the slice.
-	f.Example.Summary = summary.Summary{}         // The summary would only bloat the result file.
+func (f *Finding) setExample(r *sim.Result) { f.ID, f.Example = r.ID(), *abridge(*r) }
+
+// abridge returns the part of r that a result file stores.
+func abridge(r sim.Result) *sim.Result {
+	r.Evidence = slices.Clone(r.Evidence) // The runner may reuse the slice.
+	r.Summary = summary.Summary{}         // The summary would only bloat the result file.
 
 	// Clear the fields that are not serialized, so that a sum is unchanged by a round trip through JSON.
-	f.Example.Failure = nil
-	f.Example.FailFast = false
-	f.Example.Injected = fault.Set{}
-	f.Example.Score = invariant.Score{}
+	r.Failure = nil
+	r.FailFast = false
+	r.Injected = fault.Set{}
+	r.Score = invariant.Score{}
+	return &r
 }
 
 // betterExample reports whether f's example run is a better illustration of the failure than g's. A run in which the

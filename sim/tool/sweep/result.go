@@ -165,6 +165,9 @@ func (r *Result) locate(f Finding) Finding {
 	}
 	if f.Runs > 0 && !exists(f.ReplayFile) { // The seed still reproduces the failure.
 		f.ReplayFile = ""
+		if !f.Shrunk {
+			f.Recorded = nil
+		}
 	}
 	return f
 }

@@ -53,6 +53,37 @@ func TestSumIsIndependentOfOrder(t *testing.T) {
 	require.NotEqual(t, one.Hash, run(o).Hash)
 }
 
+// Each probe that was hit comes with the shortest run that hit it, preferring runs that pass.
+func TestProbesComeWithTheirShortestRun(t *testing.T) {
+	o := sweep.Options{Spec: sim.Spec{Ops: 8}, Seeds: sweep.Range{From: 100, To: 160}, Workers: 2, Adapter: buggy}
+	total := run(o)
+
+	type candidate struct {
+		failed bool
+		steps  int64
+		seed   uint64
+	}
+	best := map[string]candidate{}
+	runner := sim.NewRunner(buggy)
+	for seed := o.Seeds.From; seed < o.Seeds.To; seed++ {
+		res, err := runner.Run(seed, sim.Config{Spec: o.Spec})
+		require.NoError(t, err)
+		hits, _ := runner.TakeProbes()
+		for name, n := range hits {
+			old, seen := best[name]
+			if n > 0 && (!seen || old.failed && !res.Fails() || old.failed == res.Fails() && res.Steps < old.steps) {
+				best[name] = candidate{res.Fails(), res.Steps, seed}
+			}
+		}
+	}
+
+	require.NotZero(t, total.Failed())
+	require.Len(t, total.ProbeRuns, len(best))
+	for name, e := range total.ProbeRuns {
+		require.Equal(t, best[name], candidate{e.Failed, e.Steps, e.Seed}, name)
+	}
+}
+
 func TestLimitStopsAtTheSameSeedWithAnyWorkers(t *testing.T) {
 	o := sweep.Options{
 		Spec: sim.Spec{Scenario: "calm", Ops: 4}, Seeds: sweep.Range{To: 1000}, FindingsMax: 1, Workers: 1,

@@ -46,11 +46,12 @@ type Sum struct {
 	Scenarios  map[string]uint64      `json:"scenarios"` // runs by scenario
 	Steps      int64                  `json:"steps"`
 	Operations int64                  `json:"operations"`
-	Crashes    uint64                 `json:"crashes,omitempty"` // batches that ended in a crash or hang
-	Hash       sim.Hash               `json:"hash"`              // digest of all traces, independent of their order
-	Summary    summary.Summary        `json:"summary"`           // what the runs tested
-	Probes     map[string]uint64      `json:"probes,omitzero"`   // hits by coverage probe
-	Findings   []Finding              `json:"findings,omitzero"` // sorted by ID
+	Crashes    uint64                 `json:"crashes,omitempty"`    // batches that ended in a crash or hang
+	Hash       sim.Hash               `json:"hash"`                 // digest of all traces, independent of their order
+	Summary    summary.Summary        `json:"summary"`              // what the runs tested
+	Probes     map[string]uint64      `json:"probes,omitzero"`      // hits by coverage probe
+	ProbeRuns  summary.Examples       `json:"probe_runs,omitempty"` // the shortest run that hit each probe
+	Findings   []Finding              `json:"findings,omitzero"`    // sorted by ID
 
 	// Violations counts every violation by ID, including known violations and those that follow a run's first failure.
 	Violations map[string]Occurrences `json:"violations,omitempty"`
@@ -67,6 +68,9 @@ func (s *Sum) Add(other *Sum) {
 	s.Verdicts = summary.AddCounts(s.Verdicts, other.Verdicts)
 	s.Scenarios = summary.AddCounts(s.Scenarios, other.Scenarios)
 	s.Probes = summary.AddCounts(s.Probes, other.Probes)
+	for name, e := range other.ProbeRuns {
+		s.ProbeRuns.Add(name, e)
+	}
 	s.addFindings(other.Findings...)
 	for id, o := range other.Violations {
 		s.addViolation(id, o)

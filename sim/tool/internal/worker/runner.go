@@ -30,6 +30,7 @@ import (
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/internal/stack"
 	"ticketing/sim/property"
+	"ticketing/sim/summary"
 )
 
 // A Runner runs simulations for one client. If Adapter.Worker is set and the client is not sandboxed, the simulations
@@ -60,9 +61,8 @@ func (r *Runner) Close() error {
 // different client.
 func (r *Runner) Spec(s sim.Spec) (sim.Spec, error) { return r.local.Spec(s) }
 
-// TakeProbes returns each coverage probe's hit count since the last call, keyed by name. A probe marks a rare branch or
-// interleaving that sweeps must reach. Runs delegated to a worker process are not included.
-func (r *Runner) TakeProbes() map[string]uint64 { return r.local.TakeProbes() }
+// TakeProbes is like [sim.Runner.TakeProbes]. Runs delegated to a worker process are not included.
+func (r *Runner) TakeProbes() (map[string]uint64, summary.Examples) { return r.local.TakeProbes() }
 
 // Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid. Panics, crashes and
 // untestable clients are reported as failing results.

@@ -56,7 +56,7 @@ func repeated(s *timeline.Timeline, events int) *timeline.Timeline {
 // time, which unlike wall-clock time does not depend on the machine's load.
 func BenchmarkTenThousandEvents(b *testing.B) {
 	r := failure(b, "swarm")
-	r.Timelines[1] = repeated(r.Timelines[1], 10_000)
+	r.Timeline = repeated(r.Timeline, 10_000)
 	text := render(b, r)
 	b.ReportMetric(float64(len(text))/1e6, "MB")
 	p := open(b, text, 1440, 900, "light")
@@ -66,7 +66,6 @@ func BenchmarkTenThousandEvents(b *testing.B) {
 	draw, move := 0.0, 0.0
 	for range b.N {
 		before := p.busy()
-		p.click("the original run")
 		p.click("everything")
 		eval[bool](p, `new Promise(done => requestAnimationFrame(() => setTimeout(() => done(true))))`)
 		drawn := p.busy()
@@ -77,7 +76,7 @@ func BenchmarkTenThousandEvents(b *testing.B) {
 		})`)
 		draw += drawn - before
 		move += p.busy() - drawn
-		p.click("the shrunk run")
+		p.click("leading to the failure")
 	}
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(1000*draw/float64(b.N), "ms/drawing")

@@ -18,7 +18,7 @@ import (
 
 // unknownFaults is a script that lists the rows of the heat map that have no hits, as happens if a probe is renamed.
 const unknownFaults = `[...document.querySelectorAll('.heat tbody tr')]
-	.filter(row => !row.querySelector('td:not([title="0"])')).map(row => row.firstChild.title)`
+	.filter(row => !row.querySelector('td button')).map(row => row.firstChild.title)`
 
 func TestNight(t *testing.T) {
 	var b bytes.Buffer
@@ -35,6 +35,15 @@ func TestNight(t *testing.T) {
 				require.Empty(t, eval[[]string](p, unknownFaults))
 				require.Equal(t, "no longer reproduces",
 					eval[string](p, `document.querySelector('.findings .past em').innerText`))
+				require.Regexp(t, `(?s)ends: not-sent.*runs fail like seed \d+, on build `,
+					eval[string](p, `document.querySelector('.findings > li').innerText`))
+
+				for _, table := range []string{".heat", "section:has(.rules)"} {
+					eval[bool](p, `document.querySelector('`+table+` button').click() ?? true`)
+					require.Regexp(t, `(?s): seed \d+, [\d,]+ steps.* run \d+ --trace`,
+						eval[string](p, `document.querySelector('`+table+` .probe-run').innerText`))
+				}
+				p.requireReadable()
 			})
 		}
 	}

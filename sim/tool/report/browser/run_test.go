@@ -43,11 +43,25 @@ var faulty = core.New(func(o demux.Options) (demux.Core, error) {
 	return &buggy{core}, err
 })
 
-// failure returns the page of a run that violates ends-sent, with the shrunk and the original timeline. The original
-// is long enough to have filters.
+// failure returns the page of a run that violates ends-sent. The run is long enough to have filters.
 func failure(t testing.TB, scenario string) *report.Run {
 	s := sweep.NewSession(faulty)
-	var file *replay.File
+	r := report.Explain(s, failingRun(t, s, scenario))
+	r.Timeline.Run.Command = "ticketsim run 1"
+	return r
+}
+
+// shrunkFailure is like failure, but returns the page of the shrunk run.
+func shrunkFailure(t testing.TB, scenario string) *report.Run {
+	s := sweep.NewSession(faulty)
+	short, _, err := s.Shrink(context.Background(), failingRun(t, s, scenario))
+	require.NoError(t, err)
+	r := report.Explain(s, short)
+	r.Timeline.Run.Command = "ticketsim run 1 --shrink"
+	return r
+}
+
+func failingRun(t testing.TB, s *sweep.Session, scenario string) (file *replay.File) {
 	config := sim.Config{Spec: sim.Spec{Scenario: scenario, Clients: 2, Keys: 2, Ops: 40}}
 	seedtest.Find(t, 10_000, "violates ends-sent between steps 150 and 300", func(seed uint64) bool {
 		recorded, res, err := replay.Record(s, seed, config)
@@ -55,14 +69,7 @@ func failure(t testing.TB, scenario string) *report.Run {
 		file = recorded
 		return res.Property == "ends-sent" && 150 <= res.Step && res.Step <= 300
 	})
-
-	short, _, err := s.Shrink(context.Background(), file)
-	require.NoError(t, err)
-	r := report.Explain(s, short, file)
-	for i, command := range []string{"ticketsim run 1 --shrink", "ticketsim run 1"} {
-		r.Timelines[i].Run.Command = command
-	}
-	return r
+	return file
 }
 
 func render(t testing.TB, r *report.Run) []byte {
@@ -95,11 +102,11 @@ func TestLabelsCoverNoLane(t *testing.T) {
 		r = report.Explain(s, file)
 		return reads
 	})
-	for i := range r.Timelines[0].Connections {
-		r.Timelines[0].Connections[i].Number = "900…741033"
+	for i := range r.Timeline.Connections {
+		r.Timeline.Connections[i].Number = "900…741033"
 	}
-	for i := range r.Timelines[0].Messages {
-		r.Timelines[0].Messages[i].Brief = "not-found key999 #900…741033"
+	for i := range r.Timeline.Messages {
+		r.Timeline.Messages[i].Brief = "not-found key999 #900…741033"
 	}
 
 	for _, view := range []string{"client 2", "everything"} {
@@ -112,21 +119,21 @@ func TestLabelsCoverNoLane(t *testing.T) {
 }
 
 func TestRun(t *testing.T) {
-	text := render(t, failure(t, "byzantine"))
-	for _, scheme := range []string{"light", "dark"} {
-		for _, width := range []int64{1440, 1024, 390} {
-			name := fmt.Sprintf("run-%s-%d", scheme, width)
-			t.Run(name, func(t *testing.T) {
-				p := open(t, text, width, 900, scheme)
-				p.requireReadable()
-				require.Equal(t, 2, eval[int](p, `document.querySelectorAll('li.cited').length`))
-				require.Equal(t, "ticketsim run 1 --shrink",
-					eval[string](p, `document.querySelector('header code').innerText`))
-				p.screenshot(name + "-short")
-				p.click("the original run")
-				p.requireReadable()
-				p.screenshot(name + "-full")
-			})
+	pages := map[string]*report.Run{"short": shrunkFailure(t, "byzantine"), "full": failure(t, "byzantine")}
+	for kind, r := range pages {
+		text := render(t, r)
+		for _, scheme := range []string{"light", "dark"} {
+			for _, width := range []int64{1440, 1024, 390} {
+				name := fmt.Sprintf("run-%s-%d-%s", scheme, width, kind)
+				t.Run(name, func(t *testing.T) {
+					p := open(t, text, width, 900, scheme)
+					p.requireReadable()
+					require.Equal(t, 2, eval[int](p, `document.querySelectorAll('li.cited').length`))
+					require.Equal(t, r.Timeline.Run.Command,
+						eval[string](p, `document.querySelector('header code').innerText`))
+					p.screenshot(name)
+				})
+			}
 		}
 	}
 }
@@ -210,9 +217,8 @@ func countByView(run *timeline.Timeline) map[string]int {
 func TestFilterStepAndLink(t *testing.T) {
 	r := failure(t, "swarm")
 	p := open(t, render(t, r), 1440, 900, "light")
-	p.click("the original run")
 	require.Contains(t, eval[string](p, `document.querySelector('.strip').textContent`), "0.00")
-	views := countByView(r.Timelines[1])
+	views := countByView(r.Timeline)
 	causal := views["leading to the failure"]
 	require.Less(t, causal, views["everything"])
 	require.Equal(t, causal, eval[int](p, countEventsJS))
@@ -224,7 +230,7 @@ func TestFilterStepAndLink(t *testing.T) {
 
 	p.press(kb.ArrowUp, kb.ArrowUp, kb.ArrowDown)
 	at := eval[string](p, `document.activeElement.id`)
-	require.Regexp(t, `^full-\d+$`, at)
+	require.Regexp(t, `^event-\d+$`, at)
 	_, err := chromedp.Run(p, chromedp.Poll[bool](fmt.Sprintf(`location.hash === '#%s'`, at)))
 	require.NoError(t, err, "the URL names the current event")
 
@@ -235,9 +241,9 @@ func TestFilterStepAndLink(t *testing.T) {
 	eval[bool](p, `document.querySelector('.fold button').click() ?? true`)
 	require.Greater(t, eval[int](p, countEventsJS), causal, "a fold shows its events")
 
-	// Follow a link to an event of the other timeline.
-	eval[bool](p, `location.hash = '#short-1', true`)
-	_, err = chromedp.Run(p, chromedp.Poll[bool](`document.activeElement.id === 'short-1'`))
+	// Follow a link to an event.
+	eval[bool](p, `location.hash = '#event-1', true`)
+	_, err = chromedp.Run(p, chromedp.Poll[bool](`document.activeElement.id === 'event-1'`))
 	require.NoError(t, err)
 }
 
@@ -256,17 +262,17 @@ func TestHistory(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestKeyboardOnly switches timelines and moves between events without a mouse.
+// TestKeyboardOnly chooses a filter and moves between events without a mouse.
 func TestKeyboardOnly(t *testing.T) {
 	p := open(t, render(t, failure(t, "swarm")), 1440, 900, "light")
 	for range 20 {
 		p.press(kb.Tab)
-		if eval[bool](p, `document.activeElement.textContent.startsWith('the original run')`) {
+		if eval[bool](p, `document.activeElement.textContent.startsWith('everything')`) {
 			break
 		}
 	}
-	p.press(kb.Enter)
-	require.True(t, eval[bool](p, `document.activeElement.id.startsWith('full-')`))
+	p.press(kb.Enter, kb.ArrowUp)
+	require.True(t, eval[bool](p, `document.activeElement.id.startsWith('event-')`))
 	before := eval[string](p, `document.activeElement.id`)
 	p.press(kb.ArrowLeft)
 	require.NotEqual(t, before, eval[string](p, `document.activeElement.id`), "the left key goes to the cause")
@@ -276,26 +282,24 @@ func TestKeyboardOnly(t *testing.T) {
 func TestHostileStringsStayText(t *testing.T) {
 	r := failure(t, "byzantine")
 	const hostile = `</script><script>document.title=1</script><img src=x onerror="document.title=1">"'&amp;`
-	for _, s := range r.Timelines {
-		s.Run.Title = hostile
-		s.Run.Command = hostile
-		s.Run.Seed = hostile
-		s.Run.Legend = append(s.Run.Legend, timeline.Name{Name: hostile, Full: hostile + "2"})
-		for i := range s.Events {
-			s.Events[i].Text += hostile
-			s.Events[i].Brief += hostile
-		}
-		for i := range s.Messages {
-			s.Messages[i].Brief += hostile
-		}
-		for i := range s.Evidence {
-			s.Evidence[i].Text += hostile
-		}
+	s := r.Timeline
+	s.Run.Title = hostile
+	s.Run.Command = hostile
+	s.Run.Seed = hostile
+	s.Run.Legend = append(s.Run.Legend, timeline.Name{Name: hostile, Full: hostile + "2"})
+	for i := range s.Events {
+		s.Events[i].Text += hostile
+		s.Events[i].Brief += hostile
+	}
+	for i := range s.Messages {
+		s.Messages[i].Brief += hostile
+	}
+	for i := range s.Evidence {
+		s.Evidence[i].Text += hostile
 	}
 	r.History = hostile
 	p := open(t, render(t, r), 390, 900, "light")
 	require.Equal(t, hostile, eval[string](p, `document.querySelector('h1').textContent`))
-	p.click("the original run")
 	require.Equal(t, "seed "+hostile+": "+hostile, eval[string](p, `document.title`))
 	require.Zero(t, eval[int](p, `document.querySelectorAll('img').length`))
 }
