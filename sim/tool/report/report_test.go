@@ -85,10 +85,12 @@ func TestReportsOmitWhatClientLacks(t *testing.T) {
 	for _, has := range []bool{false, true} {
 		a := *core.Default
 		a.Tuned = has
-		_, err := sim.NewRunner(&a).Run(1, sim.Config{Spec: sim.Spec{Scenario: "calm"}, Start: func(h *trace.Header) {
+		a.Core = has
+		res, err := sim.NewRunner(&a).Run(1, sim.Config{Spec: sim.Spec{Scenario: "calm"}, Start: func(h *trace.Header) {
 			require.Equal(t, has, strings.Contains(ParametersText(h.Parameters), "tuning"))
 		}})
 		require.NoError(t, err)
+		require.Equal(t, has, strings.Contains(DetailsText(res.Spec, &res.Summary), "policy"))
 	}
 }
 

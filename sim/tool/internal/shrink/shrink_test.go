@@ -243,16 +243,20 @@ func TestCommonSymptomLeadsToRareOne(t *testing.T) {
 		shrink.Options{Steps: 10_000_000, Scenarios: []string{"other"}})
 	require.NoError(t, err)
 	require.EqualValues(t, 5, best.Steps)
+
+	var r choice.Replay
+	r.Reset(best.Draws)
+	require.True(t, run(best.Scenario, &r, 5).Fails, "the result must have the rare symptom")
 }
 
 // A late failure goes unnoticed until the run ends, which a random run does only at its step limit. The shrinker must
 // judge such a run by its failing step.
 func TestLateFailureLosesItsTail(t *testing.T) {
-	labelGoOn := choice.Label{Stream: choice.Workload, Name: "toy.go-on", Probability: choice.ProbOne}
+	labelGoOn := choice.Label{Stream: choice.Workload, Name: "toy.go-on"}
 	run := func(scenario string, src choice.Source, stepsMax int64) shrink.Outcome {
 		failsIn := map[string]int64{"slow": 100, "quick": 10}[scenario]
 		o := shrink.Outcome{Step: failsIn, Late: true}
-		for o.Steps < stepsMax && (o.Steps < failsIn || src.Choose(labelGoOn, 2) == 1) {
+		for o.Steps < stepsMax && (o.Steps < failsIn || src.Choose(labelGoOn, 1<<20) != 0) {
 			o.Steps++
 		}
 		o.Fails = o.Steps >= failsIn

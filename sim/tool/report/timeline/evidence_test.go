@@ -164,8 +164,7 @@ func TestReplyToAnother(t *testing.T) {
 	require.NotNil(t, s.Run.Locks) // the page reads a list, even an empty one
 }
 
-// A note about a call marks that call, although the failure's ID names a dial. The excerpt also shows the acquire
-// behind the release.
+// A note about a call marks that call, although the failure's ID names a dial.
 func TestNoteMarksItsCall(t *testing.T) {
 	r := NewRecorder(nil)
 	for step, e := range []trace.Event{
@@ -184,7 +183,43 @@ func TestNoteMarksItsCall(t *testing.T) {
 	}
 	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: "causes", Failure: f, Step: 5})
 	require.Equal(t, Evidence{Text: "the release needs it", Event: 4}, s.Evidence[1])
-	require.True(t, r.event(2).Causal)
+}
+
+// The release has nothing to do with the failure, but shares its step. If it is shown, so is its acquire.
+func TestExcerptShowsAcquireOfRelease(t *testing.T) {
+	r := NewRecorder(nil)
+	for _, e := range []trace.Event{
+		{Step: 1, Kind: trace.AcquireCalled, Op: 1},
+		{Step: 2, Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Granted, Token: 7},
+		{Step: 3, Kind: trace.ReleaseCalled, Op: 2, Token: 7},
+		{Step: 3, Kind: trace.AcquireCalled, Op: 5},
+	} {
+		r.observe(e)
+	}
+	f := &trace.Failure{Property: "terms", Event: r.event(4).raw}
+	r.Timeline(&sim.Result{Verdict: sim.Violation, Property: "terms", Failure: f, Step: 3})
+	for n := 1; n <= 4; n++ {
+		require.True(t, r.event(n).Causal, n)
+	}
+}
+
+// A note about the request of a call that wrote none does not mark another call's request.
+func TestNoteMarksNoOtherRequest(t *testing.T) {
+	r := NewRecorder(nil)
+	for step, e := range []trace.Event{
+		{Kind: trace.AcquireCalled, Op: 1},
+		{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Op: 1, Conn: 1},
+		{Kind: trace.AcquireCalled, Op: 5},
+		{Kind: trace.OutcomeReached, Op: 5, Outcome: trace.Busy},
+	} {
+		e.Step = int64(step + 1)
+		r.observe(e)
+	}
+	f := &trace.Failure{
+		Property: "match", Event: r.event(4).raw, Related: trace.FrameWritten, Notes: []string{"no reply"},
+	}
+	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: "match", Failure: f, Step: 4})
+	require.Equal(t, Evidence{Text: "no reply"}, s.Evidence[1])
 }
 
 // Of several replies in one read, the note marks the one that it quotes.
