@@ -157,11 +157,8 @@ func details(f *sweep.Finding) string {
 		return text
 	}
 	runs := "    runs by scenario: " + runsByScenario(f)
-	if f.FaultyServer {
-		runs += "; all of these runs had a faulty server"
-	}
-	if f.FaultyServer && f.Recorded == nil {
-		runs += ", so use --shrink to see whether the failure depends on it"
+	if f.FaultyServer && f.Recorded == nil { // A shrunk run has a faulty server only if the failure seems to need one.
+		runs += "; all of these runs had a faulty server, so use --shrink to see whether the failure depends on it"
 	}
 	return text + trace.WrapNarrow(runs, 8)
 }
