@@ -198,14 +198,21 @@ func parameterRows(params []trace.Parameter) (rows []row) {
 func rowsText(rows []row) (text string) {
 	const indent = 14
 	for _, r := range rows {
-		items := slices.Clone(r.Items)
-		for i, item := range items {
-			if indent+len(item+",") <= trace.NarrowColumns || strings.HasPrefix(item, Program) {
-				items[i] = strings.ReplaceAll(item, " ", trace.NoBreak)
+		var parts []string
+		for _, item := range r.Items {
+			parts = append(parts, item+",")
+		}
+		if heading, rest, ok := strings.Cut(parts[0], ": "); ok {
+			parts = slices.Replace(parts, 0, 1, heading+":", rest)
+		}
+
+		for i, part := range parts {
+			if indent+len(part) <= trace.NarrowColumns || strings.HasPrefix(part, Program) {
+				parts[i] = strings.ReplaceAll(part, " ", trace.NoBreak)
 			}
 		}
-		items[0] = strings.Replace(items[0], ":"+trace.NoBreak, ": ", 1)
-		text += trace.WrapNarrow(fmt.Sprintf("  %-10s  %s", r.Label, strings.Join(items, ", ")), indent)
+		line := strings.TrimSuffix(strings.Join(parts, " "), ",")
+		text += trace.WrapNarrow(fmt.Sprintf("  %-10s  %s", r.Label, line), indent)
 	}
 	return text
 }
