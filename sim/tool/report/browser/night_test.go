@@ -37,13 +37,6 @@ func TestNight(t *testing.T) {
 					eval[string](p, `document.querySelector('.findings .past em').innerText`))
 				require.Regexp(t, `(?s)ends: not-sent.*runs fail like seed \d+, on build `,
 					eval[string](p, `document.querySelector('.findings > li').innerText`))
-
-				for _, table := range []string{".heat", "section:has(.rules)"} {
-					eval[bool](p, `document.querySelector('`+table+` button').click() ?? true`)
-					require.Regexp(t, `(?s): seed \d+, [\d,]+ steps.* run \d+ --trace`,
-						eval[string](p, `document.querySelector('`+table+` .probe-run').innerText`))
-				}
-				p.requireReadable()
 			})
 		}
 	}
@@ -70,6 +63,14 @@ func TestGreenNight(t *testing.T) {
 		p := open(t, b.Bytes(), width, 900, "light")
 		p.screenshot(fmt.Sprint("green-", width))
 		require.Empty(t, eval[[]string](p, redOrCut))
+
+		// Each coverage table gives the shortest run for a probe.
+		for _, table := range []string{".heat", "section:has(.rules)"} {
+			eval[bool](p, `document.querySelector('`+table+` button').click() ?? true`)
+			require.Regexp(t, `(?s): seed \d+, [\d,]+ steps.* run \d+ --trace`,
+				eval[string](p, `document.querySelector('`+table+` .probe-run').innerText`))
+		}
+		p.requireReadable()
 	}
 }
 
