@@ -14,21 +14,18 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"ticketing/checker"
 	"ticketing/client"
 	"ticketing/cmd/internal/live"
 	"ticketing/model"
 	"ticketing/model/history"
-	"ticketing/sim/adapter/process"
 )
 
 // liveCmd runs a workload against a real service and checks the recorded history for linearizability.
 type liveCmd struct {
 	Addr          []string      `required:"" placeholder:"HOST:PORT" help:"Node addresses, as used in leader hints."`
 	SecretFile    string        `help:"File whose first line is the secret (default: TICKETSIM_SECRET, or empty)."`
-	Driver        string        `placeholder:"COMMAND" help:"Use this driver instead of the built-in client."`
 	For           time.Duration `default:"10s" help:"Duration of the workload."`
 	Proxy         bool          `help:"Inject network faults: delays, splits, resets, half-open connections."`
 	Out           string        `placeholder:"FILE" help:"Write the history to this new file."`
@@ -102,7 +99,7 @@ func (c *liveCmd) record(t *tool, o client.Options) (*live.Result, error) {
 		p.update(uint64(ops), uint64(c.Ops), fmt.Sprintf("%d grants", grants))
 	}
 	r, err := live.Run(t.ctx, live.Options{
-		Client: o, Driver: c.Driver, Proxy: c.Proxy,
+		Client: o, Proxy: c.Proxy,
 		Duration: c.For, OpsMax: c.Ops, Callers: c.Callers, Keys: c.Keys, Seed: c.Seed,
 		Progress: show,
 	})
@@ -111,28 +108,18 @@ func (c *liveCmd) record(t *tool, o client.Options) (*live.Result, error) {
 	}
 
 	switch {
-	case errors.Is(err, process.ErrCrashed), errors.Is(err, live.ErrStuck):
+	case errors.Is(err, live.ErrStuck):
 		return r, exitWith(statusViolation, "live: %v", err)
-	case err == nil, errors.Is(err, context.Cause(t.ctx)):
-		return r, err
 	case errors.Is(err, live.ErrUnreachable):
 		return r, exitWith(statusUnknown, "%v", err)
 	case errors.Is(err, live.ErrSecret):
 		return r, exitWith(statusUnknown, "%v: check --secret-file or TICKETSIM_SECRET", err)
-	case c.Driver != "":
-		return r, fmt.Errorf("--driver: %w", err)
 	}
 	return r, err
 }
 
-// checkFlags rejects flags that conflict, numbers that are out of range, and addresses that do not resolve.
+// checkFlags rejects numbers that are out of range and addresses that do not resolve.
 func (c *liveCmd) checkFlags() error {
-	switch {
-	case c.Driver != "" && (c.TLS || c.CA != ""):
-		return errors.New("--tls, --ca: not supported with --driver; configure TLS in the driver itself")
-	case c.Driver != "" && c.CheckTimeouts:
-		return errors.New("--check-timeouts: not supported with --driver, which may report client-side timeouts")
-	}
 	for _, b := range []struct {
 		flag            string
 		value, min, max int
@@ -175,9 +162,6 @@ func (c *liveCmd) clientOptions(log io.Writer) (client.Options, error) {
 			return o, errors.New("--secret-file: the first line is too long")
 		}
 		o.Secret = strings.TrimSuffix(line, "\r")
-	}
-	if c.Driver != "" && (o.Secret == "-" || strings.ContainsFunc(o.Secret, unicode.IsSpace)) {
-		return o, errors.New(`--driver: the secret must not be "-" or contain white space`)
 	}
 
 	if c.TLS || c.CA != "" {

@@ -108,41 +108,11 @@ func TestLiveWrongArguments(t *testing.T) {
 		"--addr 127.0.0.1:1 --secret-file /dev/zero",
 		"--addr 127.0.0.1:1 --for -1s", "--addr 127.0.0.1:1 --callers 0", "--addr 127.0.0.1:1 --keys 2000",
 		"--addr 127.0.0.1:1 --ops 0", "--addr 127.0.0.1:1 --drift-ppm 2000000", "--addr 127.0.0.1:1 --ca live.go",
-		"--addr 127.0.0.1:1 --driver x --tls", "--addr 127.0.0.1:1 --driver x --check-timeouts",
+		"--addr 127.0.0.1:1 --driver x",
 	} {
 		var output bytes.Buffer
 		line := append([]string{"live"}, strings.Fields(args)...)
 		require.Equal(t, statusUsage, testTool(&output, &output).run(line), args)
-	}
-}
-
-func TestLiveBadDriver(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("the drivers of this test are shell commands, and Windows has no sh")
-	}
-	t.Setenv("TICKETSIM_SECRET", "")
-	server := clienttest.New(clienttest.Options{TCP: true})
-	defer server.Close()
-
-	const called = "echo ready wire=0.3; read new; read acquire; "
-	for _, c := range []struct {
-		driver string
-		status status
-		want   string
-	}{
-		{"/no/such/driver", statusUsage, "check that the command exists"},
-		{"echo why >&2; echo hello", statusUsage, "it printed: hello; why"},
-		{"cat /dev/zero", statusUsage, "too long"},
-		{called + "echo ret 1 released", statusUsage, "no open call"},
-		{called + "echo ret 1 fine", statusUsage, "malformed line"},
-		{called + "echo ret 1 crashed KeyError", statusViolation, "KeyError"},
-		{called + "echo ret 1 granted 1; read release; echo ret 2 crashed", statusViolation, "live: violation; "},
-		{called + "echo ret 1 granted 1; read release; echo ret 2 fine", statusUsage, "live: unknown; "},
-		{called + "echo ret 1 busy", statusViolation, "the client crashed"},
-	} {
-		s, output := runLive(server, "--driver", c.driver, "--callers", "1")
-		require.Equal(t, c.status, s, "%s: %s", c.driver, output)
-		require.Contains(t, output, c.want)
 	}
 }
 

@@ -32,10 +32,3 @@ func OutcomeOf(o trace.Outcome) model.Outcome {
 	}
 	return 0
 }
-
-// WaitMayBeOver reports whether an acquire has waited long enough for the client's own timer to fire. It allows one
-// second for rounding (see the "terms" guarantee in client/PROTOCOL.md).
-//
-// Use it to interpret a [trace.Expired] outcome, which does not say whether the client or the server ended the wait. If
-// WaitMayBeOver returns false, the timeout must have come from the server and should be recorded as TimedOut.
-func WaitMayBeOver(wait, elapsed trace.Time) bool { return elapsed >= wait-trace.Second }

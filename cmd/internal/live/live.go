@@ -1,9 +1,8 @@
 // Package live runs a workload against a real Ticketing service in real time and records the history. Call [Run], then
 // check the history with package ticketing/checker.
 //
-// The workload uses two instances of the client under test: either our own client or an external one controlled through
-// a driver (see sim/drivers/README.md). Concurrent callers contend for a few locks. A caller usually holds a lock
-// briefly and releases it, but sometimes abandons the lock or cancels a call. Runs cannot be replayed.
+// The workload uses two instances of our client. Concurrent callers contend for a few locks. A caller usually holds a
+// lock briefly and releases it, but sometimes abandons the lock or cancels a call. Runs cannot be replayed.
 //
 // # Recovery check
 //
@@ -27,8 +26,6 @@
 //
 //   - An outage is not reported if the service comes back before the probe times out, even if the outage was long.
 //   - An election that outlasts the probe is reported as an outage.
-//   - If a driver's client fails even when freshly started, Run cannot tell whether the client or the service is
-//     broken.
 package live
 
 import (
@@ -40,16 +37,12 @@ import (
 
 	"ticketing/client"
 	"ticketing/model"
-	"ticketing/sim/adapter/process"
 )
 
 // Options configures a run. Client.Addrs is required, and Duration, OpsMax, Callers and Keys must be positive.
 type Options struct {
-	// Client holds the client options. Run overrides MaxAcquires, MaxReleases, ConnectTimeout and CloseGrace. If Driver
-	// is set, only Addrs and Secret are used, and neither may contain white space.
+	// Client holds the client options. Run overrides MaxAcquires, MaxReleases, ConnectTimeout and CloseGrace.
 	Client client.Options
-	// Driver is the command that starts a driver; see [process.StartLive]. If it is empty, Run uses our client.
-	Driver string
 	// Proxy injects network faults between the clients and the service: delays, splits, resets, half-open connections.
 	Proxy bool
 
@@ -89,7 +82,7 @@ type Outage struct {
 var (
 	// ErrUnreachable means that no request can be sent to any node.
 	ErrUnreachable = errors.New("cannot reach the service")
-	// ErrSecret means that the service rejected the secret. It is never returned when using a driver.
+	// ErrSecret means that the service rejected the secret.
 	ErrSecret = errors.New("the service rejects the secret")
 )
 
@@ -109,12 +102,11 @@ const closeGrace = 100 * time.Millisecond
 //   - [ErrUnreachable] or [ErrSecret], if the service is unusable at startup
 //   - the context's cause, if ctx is done before the workload starts or before the clients recover
 //   - [ErrStuck], if a client stopped working
-//   - [process.ErrCrashed], if a driver's client crashed
 //
-// Any other error indicates invalid options or a faulty driver.
+// Any other error indicates invalid options.
 //
 // The result is nil if there is no history to check. Run may return both a result and an error, for example when a
-// driver fails mid-run.
+// client does not recover.
 func Run(ctx context.Context, o Options) (*Result, error) {
 	if o.Duration <= 0 || min(o.OpsMax, o.Callers, o.Keys) <= 0 {
 		return nil, errors.New("live: Options.Duration, OpsMax, Callers and Keys must be positive")
@@ -131,7 +123,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		return nil, err
 	}
 
-	clients, err := newClients(ctx, &o)
+	clients, err := newClients(&o)
 	if err != nil {
 		return nil, err
 	}
@@ -144,30 +136,20 @@ func record(ctx context.Context, o *Options, clients []lockClient) (*Result, err
 	returned := w.run(ctx, clients)
 	probeErr, err := awaitRecovery(ctx, o, clients[:min(len(clients), o.Callers)], returned)
 
-	closed := make(chan error, 1)
+	closed := make(chan struct{})
 	go func() {
-		err := closeAll(clients) // This also ends any calls in progress.
+		closeAll(clients) // This also ends any calls in progress.
 		<-returned
-		closed <- err
+		close(closed)
 	}()
-	var closeErr error
 	select {
-	case closeErr = <-closed:
+	case <-closed:
 	case <-time.After(closeTimeout): // The history is missing the blocked calls, so it cannot be checked.
 		return nil, errors.Join(err, fmt.Errorf("%w: it was still blocked %v after Close", ErrStuck, closeTimeout))
 	}
-	if errors.Is(err, process.ErrCrashed) && errors.Is(closeErr, process.ErrCrashed) {
-		err = nil // one crash log is enough
-	}
-	err = errors.Join(err, closeErr)
 
 	r := &Result{History: &model.History{Keys: w.keys, Ops: w.ops}, AcquireErr: w.acquireErr}
-	switch neverWorked := closeErr != nil && w.grants == 0; {
-	case neverWorked && !errors.Is(err, process.ErrCrashed):
-		return nil, err
-	case neverWorked:
-		// The probe used the same faulty driver, so its failure is not evidence of an outage.
-	case probeErr != nil:
+	if probeErr != nil {
 		r.Outage = w.outage(probeErr)
 	}
 	return r, err

@@ -9,15 +9,12 @@ import (
 	"ticketing/client/clienttest"
 	"ticketing/client/wire"
 	"ticketing/model"
-	"ticketing/model/trace"
 	"ticketing/model/wire03"
-	"ticketing/model/wire04"
 )
 
 // A faultyNetwork injects faults into one client's connections and counts how many times each release is sent.
 type faultyNetwork struct {
 	network *clienttest.Network
-	wire    trace.Wire
 
 	mu     sync.Mutex
 	sends  map[grantID]int // one entry per release call in progress
@@ -29,10 +26,8 @@ type grantID struct {
 	token uint64
 }
 
-func newFaultyNetwork(
-	dial func(context.Context, string) (net.Conn, error), w trace.Wire, faults clienttest.Faults,
-) *faultyNetwork {
-	n := &faultyNetwork{network: clienttest.NewNetwork(dial), wire: w, sends: map[grantID]int{}}
+func newFaultyNetwork(dial func(context.Context, string) (net.Conn, error), faults clienttest.Faults) *faultyNetwork {
+	n := &faultyNetwork{network: clienttest.NewNetwork(dial), sends: map[grantID]int{}}
 	n.network.SetFaults(faults)
 	return n
 }
@@ -42,11 +37,7 @@ func (n *faultyNetwork) dial(ctx context.Context, addr string) (net.Conn, error)
 	if err != nil {
 		return nil, err
 	}
-	c := &countingConn{Conn: conn, network: n, parse: wire03.ParseDigest, parseRequest: wire03.ParseRequest}
-	if n.wire == trace.Wire04 {
-		c.parse, c.parseRequest = wire04.ParseDigest, wire04.ParseRequest
-	}
-	return c, nil
+	return &countingConn{Conn: conn, network: n, parse: wire03.ParseDigest}, nil
 }
 
 // stopFaults stops injecting faults. It also resets all connections, because half-open ones would never recover.
@@ -76,10 +67,9 @@ func (n *faultyNetwork) observe(id grantID, release func() (model.Outcome, uint8
 // A countingConn counts the release requests written to it.
 type countingConn struct {
 	net.Conn
-	network      *faultyNetwork
-	parse        wire.Parser // parses the next frame
-	parseRequest wire.Parser // replaces parse after the handshake
-	partial      []byte      // buffered bytes of an incomplete frame
+	network *faultyNetwork
+	parse   wire.Parser // parses the next frame
+	partial []byte      // buffered bytes of an incomplete frame
 }
 
 func (c *countingConn) Write(b []byte) (int, error) {
@@ -108,7 +98,7 @@ func (c *countingConn) count(b []byte) {
 		if _, ok := n.sends[id]; ok && m.Op == wire.OpRelease {
 			n.sends[id]++
 		}
-		c.partial, c.parse = c.partial[size:], c.parseRequest
+		c.partial, c.parse = c.partial[size:], wire03.ParseRequest
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"strings"
 	"time"
 
@@ -23,9 +22,6 @@ const (
 // checkReachable tries to acquire an unused key with faults disabled, and returns an error if the request cannot be
 // sent. A service that is electing a leader counts as reachable.
 func checkReachable(ctx context.Context, o *Options) error {
-	if o.Driver != "" {
-		return checkListening(ctx, o.Client.Addrs)
-	}
 	options := o.Client
 	options.Logger = nil
 	options.ConnectTimeout = max(options.ConnectTimeout, min(o.Duration, reachTimeout), time.Millisecond)
@@ -42,26 +38,9 @@ func checkReachable(ctx context.Context, o *Options) error {
 	case errors.Is(err, client.ErrAuthFailed):
 		return ErrSecret
 	case errors.Is(err, client.ErrNotSent) && !errors.Is(err, client.ErrNoLeader):
-		return unreachable(options.Addrs, err)
+		return fmt.Errorf("%w at %s: %v", ErrUnreachable, strings.Join(options.Addrs, ","), err)
 	}
 	return nil
-}
-
-// checkListening returns an error if no node accepts a TCP connection. We use this weaker check when testing a driver,
-// because the service may speak a wire format that our own client does not support.
-func checkListening(ctx context.Context, addrs []string) (err error) {
-	dialer := net.Dialer{Timeout: reachTimeout}
-	for _, addr := range addrs {
-		var conn net.Conn
-		if conn, err = dialer.DialContext(ctx, "tcp", addr); err == nil {
-			return conn.Close()
-		}
-	}
-	return cmp.Or(context.Cause(ctx), unreachable(addrs, err))
-}
-
-func unreachable(addrs []string, err error) error {
-	return fmt.Errorf("%w at %s: %v", ErrUnreachable, strings.Join(addrs, ","), err)
 }
 
 // awaitReply checks that the service is responsive, using a new client with no injected faults. It keeps trying to
@@ -69,22 +48,20 @@ func unreachable(addrs []string, err error) error {
 // service would grant an unused key.
 //
 // If o.replyTimeout elapses or ctx is done first, awaitReply returns the error from the last attempt.
-func awaitReply(ctx context.Context, o *Options) (_ model.Outcome, err error) {
-	plain := *o
-	plain.Proxy = false
-	plain.Client.Logger = nil
-	plain.Client.MaxAcquires = 0 // Use the default limit, so that unanswered attempts do not block new ones.
-	probe, err := newClient(ctx, &plain, 0)
+func awaitReply(ctx context.Context, o *Options) (model.Outcome, error) {
+	options := o.Client
+	options.Logger = nil
+	options.MaxAcquires = 0 // Use the default limit, so that unanswered attempts do not block new ones.
+	probe, err := newOwnClient(options)
 	if err != nil {
 		return 0, fmt.Errorf("cannot start a client to probe the service: %w", err)
 	}
-	defer func() { err = cmp.Or(probe.close(), err) }()
+	defer probe.close()
 
-	// Start the timeout after creating the client, because a driver can be slow to launch. Some drivers cannot cancel a
-	// call, so enforce the timeout by closing the client.
+	// Enforce the timeout by closing the client, because a deadline would shorten the wait that it asks for.
 	ctx, cancel := context.WithTimeout(ctx, o.replyTimeout)
 	defer cancel()
-	context.AfterFunc(ctx, func() { probe.close() })
+	context.AfterFunc(ctx, probe.close)
 
 	last := errors.New("an acquire of a free key did not return")
 	for {
@@ -93,24 +70,12 @@ func awaitReply(ctx context.Context, o *Options) (_ model.Outcome, err error) {
 		switch {
 		case outcome == model.Granted, outcome == model.Busy:
 			return outcome, nil
-		case ctx.Err() != nil, probe.broken(): // The client is closed or dead, so the previous error is more useful.
+		case ctx.Err() != nil: // The client is closed, so the previous error is more useful.
 			return 0, last
 		}
 		last = cmp.Or(err, fmt.Errorf("acquiring an unused key returned %v", outcome))
 		time.Sleep(probePause)
 	}
-}
-
-// isReply reports whether outcome proves that the service replied to the call.
-func (o *Options) isReply(outcome model.Outcome) bool {
-	switch outcome {
-	case model.Granted, model.Busy, model.Released, model.NotFound:
-		return true
-	case model.TimedOut:
-		return o.Driver == "" // a driver's client may time out on its own
-	case model.NotSent, model.Indeterminate:
-	}
-	return false
 }
 
 // unusedKey returns a key that nobody holds. It uses a random suffix because concurrent probes could share a timestamp.

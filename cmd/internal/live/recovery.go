@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ticketing/client/demux"
 	"ticketing/model"
-	"ticketing/sim/adapter/process"
 )
 
 const (
@@ -26,8 +26,8 @@ type recovery struct {
 	problems []error // for each client, why its latest attempt failed; nil once it works
 }
 
-// awaitRecovery waits until every client has either recovered or failed permanently. The channel argument must be
-// closed when the workload's goroutines have finished.
+// awaitRecovery waits until every client has recovered. The channel argument must be closed when the workload's
+// goroutines have finished.
 //
 // awaitRecovery gives up if:
 //
@@ -56,12 +56,10 @@ func awaitRecovery(
 	// then wait for a reply. We assume that only a minority of the nodes are frozen.
 	//
 	// Probing does not count toward the limit, so clients have more time when the machine or service is slow.
-	limit := 2*o.replyTimeout + time.Duration(1+len(o.Client.Addrs)/2)*clients[0].longestTimeout()
+	limit := 2*o.replyTimeout + time.Duration(1+len(o.Client.Addrs)/2)*longestTimeout()
 	for waited := time.Duration(0); ; waited += watchPause {
 		reply, err := awaitReply(ending, o)
 		switch problem := r.problem(); {
-		case errors.Is(err, process.ErrCrashed):
-			return nil, err
 		case problem == nil:
 			return nil, nil
 		case err != nil:
@@ -86,6 +84,12 @@ func awaitRecovery(
 	}
 }
 
+// longestTimeout returns an upper bound on the client's timeouts and backoff delays.
+func longestTimeout() time.Duration {
+	o, _ := demux.Options{}.WithDefaults() // The only possible error, a missing address, is irrelevant here.
+	return max(o.DialTimeoutMax, o.ReplyStallMax)
+}
+
 // retry waits for the callers to finish, disables faults for client i, and tests it until it works or ctx is done.
 func (r *recovery) retry(ctx context.Context, i int, c lockClient, returned <-chan struct{}) {
 	select {
@@ -102,11 +106,9 @@ func (r *recovery) retry(ctx context.Context, i int, c lockClient, returned <-ch
 		if open := c.openCalls(); err == nil && open > 0 {
 			err = fmt.Errorf("%d of its calls did not return", open)
 		}
-		if err == nil || c.broken() { // close reports why a client is broken
-			r.note(i, nil)
+		if r.note(i, err); err == nil {
 			return
 		}
-		r.note(i, err)
 		select {
 		case <-ctx.Done():
 		case <-time.After(pause):

@@ -40,17 +40,17 @@ func (c *buggyClient) acquire(
 
 func (c *buggyClient) openCalls() int { return c.lost + c.lockClient.openCalls() }
 
-func (c *buggyClient) close() error {
+func (c *buggyClient) close() {
 	if c.blocked != nil {
 		<-c.blocked
 	}
-	return c.lockClient.close()
+	c.lockClient.close()
 }
 
 // recordWith records a short run in which the second client is buggy.
 func recordWith(ctx context.Context, t *testing.T, o Options, buggy *buggyClient) (*Result, error) {
 	o.OpsMax, o.replyTimeout, o.Progress = 20, 5*time.Second, func(int, int) {}
-	clients, err := newClients(ctx, &o)
+	clients, err := newClients(&o)
 	require.NoError(t, err)
 	buggy.lockClient, clients[1] = clients[1], buggy
 	return record(ctx, &o, clients)
@@ -85,7 +85,7 @@ func TestStuckClient(t *testing.T) {
 func TestClientIsNotBlamed(t *testing.T) {
 	inBubble(t, "long backoff", 1, func(t *testing.T, _ *clienttest.Server, o Options) {
 		buggy := &buggyClient{acquires: model.NotSent}
-		time.AfterFunc(new(ownClient).longestTimeout(), func() { buggy.fixed.Store(true) })
+		time.AfterFunc(longestTimeout(), func() { buggy.fixed.Store(true) })
 		r, err := recordWith(t.Context(), t, o, buggy)
 		require.NoError(t, err)
 		require.Nil(t, r.Outage)

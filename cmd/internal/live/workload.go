@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
@@ -32,9 +31,9 @@ func newWorkload(o *Options) *workload {
 	return w
 }
 
-// run starts the workload's goroutines. It blocks until ctx is done, the time or operation limit is reached, or a
-// client fails permanently. Operations in progress then finish in the background. The returned channel is closed when
-// all the goroutines have exited.
+// run starts the workload's goroutines. It blocks until ctx is done, or the time or operation limit is reached.
+// Operations in progress then finish in the background. The returned channel is closed when all the goroutines have
+// exited.
 func (w *workload) run(ctx context.Context, clients []lockClient) <-chan struct{} {
 	ctx, end := context.WithTimeout(ctx, w.options.Duration)
 	defer end()
@@ -45,7 +44,7 @@ func (w *workload) run(ctx context.Context, clients []lockClient) <-chan struct{
 		running.Go(func() {
 			defer end()
 			random := rand.New(rand.NewPCG(w.options.Seed, uint64(i)))
-			for ctx.Err() == nil && !w.isFull() && !slices.ContainsFunc(clients, lockClient.broken) {
+			for ctx.Err() == nil && !w.isFull() {
 				w.acquire(clients[i%len(clients)], int32(i%len(clients)), random)
 			}
 		})
@@ -64,7 +63,7 @@ func (w *workload) run(ctx context.Context, clients []lockClient) <-chan struct{
 func (w *workload) outage(err error) *Outage {
 	last := model.Always
 	for _, op := range w.ops {
-		if w.options.isReply(op.Outcome) {
+		if op.Outcome != model.NotSent && op.Outcome != model.Indeterminate {
 			last = last.Later(op.Return)
 		}
 	}

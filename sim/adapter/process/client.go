@@ -55,7 +55,7 @@ func (c *client) launch(now trace.Time, s *adapter.Setup) (ready string, err err
 
 	var out child.Output
 	c.child, out, err = child.Start(child.Config{
-		Library: c.driver.library, Argv: shellArgv(c.driver.command),
+		Library: c.driver.library, Argv: []string{"/bin/sh", "-c", c.driver.command},
 		Seed: s.Seed, Source: s.Source, Reserve: s.Reserve, Used: c.driver.used,
 	})
 	for ticks := 0; err == nil; ticks++ {

@@ -15,18 +15,16 @@ import (
 var errNotReady = errors.New(`the driver did not announce that it is ready; ` +
 	`print "ready wire=0.3" or "ready wire=0.4" first, and flush stdout after every line`)
 
-const orLive = ", or test in real time with 'ticketsim live --driver'"
-
 // remedies maps errors from package child to advice for the user.
 var remedies = []struct {
 	err  error
 	text string
 }{
-	{child.ErrUnsupported, "use Linux with glibc, for example in a container" + orLive},
-	{child.ErrNoCompiler, "install gcc or clang" + orLive},
-	{child.ErrNoPreload, "link it dynamically with glibc and keep LD_PRELOAD set (for Go, use --client)" + orLive},
+	{child.ErrUnsupported, "run ticketsim and the driver in a Linux container with glibc"},
+	{child.ErrNoCompiler, "install gcc or clang"},
+	{child.ErrNoPreload, "link it dynamically with glibc and keep LD_PRELOAD set (for Go, use --client)"},
 	{child.ErrBlocked, "start it outside a pipeline, and wait only for stdin, sockets, timers and other threads " +
-		"(for Go, use --client)" + orLive},
+		"(for Go, use --client)"},
 	{child.ErrExited, "check that the command exists, is built, and reads stdin until EOF"},
 	{child.ErrKilled, "if the machine is low on memory, reduce --jobs"},
 	{child.ErrSpin, `block on stdin after printing "ready"`},

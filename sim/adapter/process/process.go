@@ -4,7 +4,7 @@
 // A driver is a small program that reads calls from stdin and forwards them to the client library; see package lines.
 // Each simulated client is one driver process, which is restarted after a simulated crash. A preload library puts the
 // process's clock, network, random numbers and thread scheduling under the simulator's control. This requires Linux,
-// glibc and a C compiler. Alternatively, [Live] runs the same driver in real time on any operating system.
+// glibc and a C compiler.
 //
 // If a driver fails to start or violates the line protocol, testing stops with an error that suggests a fix. If it
 // crashes, loops forever or prints too much after becoming ready, the run reports a client failure. Either report
@@ -14,7 +14,6 @@ package process
 import (
 	"context"
 	"fmt"
-	"runtime"
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
@@ -82,12 +81,4 @@ func (d *driver) checkUnchanged() error {
 		}
 	}
 	return nil
-}
-
-// shellArgv returns the argv that runs command in the system shell.
-func shellArgv(command string) []string {
-	if runtime.GOOS == "windows" {
-		return []string{"cmd", "/c", command}
-	}
-	return []string{"/bin/sh", "-c", command}
 }

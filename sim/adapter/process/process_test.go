@@ -130,5 +130,5 @@ func TestRemedy(t *testing.T) {
 	stderr := "\x1b[2Jboom\n"
 	err := withRemedy(&child.Error{Kind: child.ErrUnsupported, Stderr: stderr})
 	require.ErrorIs(t, err, child.ErrUnsupported)
-	require.ErrorContains(t, err, "live --driver'\nit printed:  [2Jboom")
+	require.ErrorContains(t, err, "in a Linux container with glibc\nit printed:  [2Jboom")
 }

@@ -71,7 +71,7 @@ func (l *link) start(config *Config) (err error) {
 		// Use fixed widths, because the size of the environment affects the child's memory addresses.
 		fmt.Sprintf("TICKETSIM_PRELOAD=%016x %016x %016x %-5t", config.Seed, in.Ino, out.Ino, config.Used != nil))
 	unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // see reap
-	withFixedAddresses(func() { l.stop, err = Launch(l.cmd) })
+	withFixedAddresses(func() { l.stop, err = launch(l.cmd) })
 	return err
 }
 

@@ -407,7 +407,7 @@ func TestNoCompiler(t *testing.T) {
 func launchAndWait(script string) {
 	cmd := exec.Command("sh", "-c", script)
 	cmd.Stdout = os.Stdout
-	stop, err := Launch(cmd)
+	stop, err := launch(cmd)
 	if err != nil {
 		panic(err)
 	}

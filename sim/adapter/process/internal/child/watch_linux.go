@@ -88,7 +88,7 @@ func (w *watchdog) explainBlock() error {
 }
 
 // sampleGroup returns a process group's total CPU time and the procfs directories of its threads. It skips the group
-// leader, which is the guard process started by [Launch].
+// leader, which is the guard process started by launch.
 func sampleGroup(group int) (cpu time.Duration, threads []string) {
 	processes, _ := filepath.Glob("/proc/[0-9]*")
 	for _, dir := range processes {

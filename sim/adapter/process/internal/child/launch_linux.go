@@ -1,5 +1,3 @@
-//go:build unix
-
 package child
 
 import (
@@ -8,9 +6,9 @@ import (
 	"syscall"
 )
 
-// Launch starts cmd in a new process group. The group is killed when stop is called or when the current process dies,
+// launch starts cmd in a new process group. The group is killed when stop is called or when the current process dies,
 // even from SIGKILL. Only descendants that leave the group survive. The caller must call both stop and cmd.Wait.
-func Launch(cmd *exec.Cmd) (stop func(), err error) {
+func launch(cmd *exec.Cmd) (stop func(), err error) {
 	// The group leader is a shell that waits for EOF on a pipe held open only by this process, then kills the group.
 	guard := exec.Command("/bin/sh", "-c", "trap '' HUP INT TERM; read line; kill -s KILL 0")
 	guard.Env = []string{}
