@@ -34,7 +34,7 @@ type Options struct {
 // Upper bounds on [Options].
 const (
 	maxHosts = 64
-	MaxConns = clock.MaxSlots / slotsPerConn
+	MaxConns = 8000 // leaves room in a [clock.Queue] for the slots of the nodes and callers
 	maxSize  = 1 << 24
 	maxTime  = 24 * 3600 * clock.Second
 )

@@ -111,11 +111,11 @@ func (r *Runner) Spec(s Spec) (Spec, error) {
 	return s, CheckApplicable(s, r.adapter)
 }
 
-// CheckApplicable returns an error if s selects a check or fault that the client does not support, or a fault that is
-// reserved for a different scenario. A group of checks or faults is accepted if the client supports at least one
-// member.
+// CheckApplicable returns an error if s selects a size, check or fault that the client does not support, or a fault
+// that is reserved for a different scenario. A group of checks or faults is accepted if the client supports at least
+// one member.
 func CheckApplicable(s Spec, a *adapter.Adapter) error {
-	if err := scenario.CheckFaults(s, a); err != nil {
+	if err := cmp.Or(scenario.CheckSizes(s, a), scenario.CheckFaults(s, a)); err != nil {
 		return err
 	}
 	checks := s.Checks

@@ -17,7 +17,7 @@ const (
 
 	// These parts of the simulator are exempt. They schedule simulations, store and render results, or host clients.
 	nondeterministic patterns = "sim/tool/... sim/simtest/... sim/example/... " +
-		"sim/adapter/wasm/... sim/adapter/process/... sim/adapter/internal/cache"
+		"sim/adapter/host sim/adapter/wasm/... sim/adapter/process/... sim/adapter/internal/cache"
 
 	// This part of sim/tool is not exempt, because a seed must shrink to the same run everywhere.
 	shrinker patterns = "sim/tool/internal/shrink"

@@ -15,6 +15,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/explore"
@@ -54,7 +55,7 @@ func (c *exploreCmd) Run(t *tool) error {
 		return err
 	}
 	scopes := c.scopes()
-	if err := c.prepareOutputs(t, scopes); err != nil {
+	if err := cmp.Or(c.prepareOutputs(t, scopes), reserveThreads(1)); err != nil {
 		return err
 	}
 
@@ -206,6 +207,9 @@ func (c *exploreCmd) search(t *tool, session *sweep.Session, scope sim.Spec) (*e
 			return t.ctx.Err() != nil
 		},
 	})
+	if host.Reached(err) {
+		return nil, fmt.Errorf("%s: %w", scope.Scenario, err)
+	}
 	if err != nil {
 		return nil, exitWith(statusInternal, "%s: %v", scope.Scenario, err)
 	}
@@ -237,6 +241,9 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 	}
 
 	file, res, err := v.Replay(session, x.spec)
+	if limit := session.Err(); limit != nil {
+		return errors.Join(x.failure(), limit)
+	}
 	if err == nil && v.Verdict != sim.InternalError {
 		t.announcer().Found(res.ID(), "scope "+x.Scope, c.command(x.Scope))
 		v.Property = res.Property // The replay may be more specific, for example by detecting a bad copy of the core.

@@ -13,6 +13,9 @@ func (c *runCmd) writePage(s *sweep.Session, r *runReport) error {
 		return nil
 	}
 	page := report.Explain(s, r.Replayed.File)
+	if err := s.Err(); err != nil {
+		return err
+	}
 	page.Timeline.Run.Command = r.Command
 	if err := report.WriteFile(c.HTML, page.Write); err != nil {
 		return fmt.Errorf("cannot write the HTML page: %w", err)

@@ -43,7 +43,10 @@ func (c *reportCmd) Run(t *tool) error {
 
 	if i := slices.IndexFunc(r.Findings, c.canRun); i >= 0 {
 		// If the session cannot be opened, write the report anyway, without the per-finding pages.
-		if r.Session, err = t.session(r.Findings[i].Example.Spec, c.named()); err == nil {
+		if err = reserveThreads(1); err == nil {
+			r.Session, err = t.session(r.Findings[i].Example.Spec, c.named())
+		}
+		if err == nil {
 			defer r.Session.Close()
 		}
 	}
@@ -51,7 +54,11 @@ func (c *reportCmd) Run(t *tool) error {
 	err = errors.Join(err, checkReport(r, found.empty), context.Cause(t.ctx))
 	_, r.Failed = statusOf(err)
 	c.print(t, r)
-	return errors.Join(err, removeErr, c.write(t, r))
+	err = errors.Join(err, removeErr, c.write(t, r))
+	if r.Session != nil { // After a limit, the report lacks the remaining pages.
+		err = errors.Join(err, r.Session.Err())
+	}
+	return err
 }
 
 // print writes the report to stdout.

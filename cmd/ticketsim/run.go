@@ -57,6 +57,11 @@ func (n effortFlag) Validate() error {
 // Run implements "ticketsim run".
 func (c *runCmd) Run(t *tool) error {
 	c.Shrink = c.Shrink || c.ShrinkEffort > 0
+	if err := reserveThreads(1); err != nil && c.Bisect {
+		return bisectError(&runReport{}, err)
+	} else if err != nil {
+		return err
+	}
 	if info, err := os.Stat(c.Target); err == nil && info.IsDir() {
 		supported := specFlags{clientFlags: c.clientFlags, Known: c.Known}
 		if !reflect.DeepEqual(*c, runCmd{Target: c.Target, JSON: c.JSON, specFlags: supported}) {
@@ -93,7 +98,10 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 		return errNoStacks
 	}
 
-	if err := c.examine(t, s, r); err != nil {
+	verdict := replayError(&r.Replayed)
+	if err := c.examine(t, s, r); s.Err() != nil {
+		return errors.Join(verdict, s.Err())
+	} else if err != nil {
 		return err
 	}
 	err = context.Cause(t.ctx)
@@ -217,7 +225,11 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, known spec.Known, r
 	}
 	r.Command = report.ReplayCommand(r.File, file.Spec, flags...)
 	_, s.Known = known.Split([]string{file.ID()}) // A regression test must fail even if its failure is known.
-	r.Replayed = s.Replay(file, c.Repeat)
+	replayed := s.Replay(file, c.Repeat)
+	if err := s.Err(); err != nil {
+		return err
+	}
+	r.Replayed = replayed
 	if r.State == sweep.Unreadable {
 		return errors.New(r.Why)
 	}
@@ -256,7 +268,7 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known, r *runReport
 	p := t.begin(work{activity: "running the simulation"})
 	defer p.end()
 	file, res, err := c.runSeed(s, seed, spec, r)
-	if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
+	if err = cmp.Or(err, s.Err(), sweep.Untestable(&res)); err != nil {
 		s.Close()
 		return nil, err
 	}

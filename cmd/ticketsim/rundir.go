@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
@@ -46,6 +47,9 @@ func (c *runCmd) runDirectory(t *tool) error {
 
 		r := runReport{File: file, Replayed: sweep.Replayed{State: sweep.Unreadable}}
 		err := c.replayFile(t, known, &r)
+		if host.Reached(host.Explain(err)) {
+			return errors.Join(failed, err)
+		}
 		if r.State == sweep.Unreadable {
 			r.Why = err.Error()
 		}

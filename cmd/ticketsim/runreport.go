@@ -69,6 +69,9 @@ func bisectError(r *runReport, err error) error {
 // record saves the run as a new replay file.
 func (r *runReport) record(s *sweep.Session, file string) error {
 	r.Replayed.File.Locate(s)
+	if err := s.Err(); err != nil {
+		return err
+	}
 	r.Replayed.File.Build = r.Build
 	if r.Replayed.File.Comment == "" && r.Result.Verdict != sim.Pass {
 		r.Replayed.File.Comment = r.timeline.Text() + report.Describe(&r.Result)

@@ -84,7 +84,7 @@ func (f *specFlags) namedChecks() (named []spec.Checks) {
 	return named
 }
 
-// checkApplicable verifies that everything requested with --checks and --faults applies to the client under test.
+// checkApplicable verifies that the requested checks, faults and sizes apply to the client under test.
 func (f *specFlags) checkApplicable(t *tool, s sim.Spec) error {
 	a, err := t.client(s, f.clientFlags)
 	if err != nil {
@@ -95,8 +95,17 @@ func (f *specFlags) checkApplicable(t *tool, s sim.Spec) error {
 			return fmt.Errorf("--checks: %w", err)
 		}
 	}
-	if err := sim.CheckApplicable(sim.Spec{Scenario: s.Scenario, Faults: s.Faults}, a); err != nil {
-		return fmt.Errorf("--faults: %w", err)
+	for _, flag := range []struct {
+		name string
+		spec sim.Spec
+	}{
+		{"faults", sim.Spec{Scenario: s.Scenario, Faults: s.Faults}},
+		{"callers", sim.Spec{Callers: s.Callers}},
+		{"nodes", sim.Spec{Nodes: s.Nodes}},
+	} {
+		if err := sim.CheckApplicable(flag.spec, a); err != nil {
+			return fmt.Errorf("--%s: %w", flag.name, err)
+		}
 	}
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"ticketing/sim/adapter/host"
 )
 
 // A status is a process exit status.
@@ -15,7 +17,7 @@ const (
 	statusPassed     status = 0   // everything requested ran and passed
 	statusViolation  status = 1   // a violation was found
 	statusUsage      status = 2   // bad argument or file
-	statusUnknown    status = 3   // a budget ran out, or nothing was checked
+	statusUnknown    status = 3   // a budget or a resource of the host ran out, or nothing was checked
 	statusInternal   status = 4   // internal error: checkers disagree, or the simulator is nondeterministic or panics
 	statusSkip       status = 125 // only with run --bisect: this build cannot be tested
 	statusInterrupt  status = 130 // SIGINT; results so far are kept
@@ -27,7 +29,8 @@ var severity = []status{
 	statusViolation, statusInternal, statusUsage, statusInterrupt, statusTerminated, statusUnknown, statusPassed,
 }
 
-// A statusError is an error with an exit status. All other errors map to statusUsage.
+// A statusError is an error with an exit status. A limit of the host maps to statusUnknown, and all
+// other errors to statusUsage.
 type statusError struct {
 	status status
 	reason string
@@ -74,6 +77,9 @@ func reasonsOf(err error) []*statusError {
 	}
 
 	reason := &statusError{status: statusUsage}
+	if err = host.Explain(err); host.Reached(err) {
+		reason.status = statusUnknown
+	}
 	errors.As(err, &reason)
 	return []*statusError{{status: reason.status, reason: err.Error()}}
 }

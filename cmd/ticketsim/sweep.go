@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
 )
@@ -99,10 +100,10 @@ func (c *sweepCmd) Run(t *tool) error {
 	return err
 }
 
-// outError attributes a non-nil error to --out.
+// outError attributes an error from the store to --out, unless one of the store's runs reached a limit.
 func outError(err error) error {
-	if err == nil {
-		return nil
+	if err == nil || host.Reached(err) {
+		return err
 	}
 	return fmt.Errorf("--out: %w", err)
 }
@@ -140,6 +141,9 @@ func (c *sweepCmd) flags() (sweep.Flags, error) {
 // start opens the client, prints the starting seed with its code, and runs the directory's replay files. The store is
 // nil without --out.
 func (c *sweepCmd) start(t *tool, r *sweep.Result, store *sweep.Store) (*adapter.Adapter, error) {
+	if err := reserveThreads(c.Jobs.workers()); err != nil {
+		return nil, err
+	}
 	// The build is unknown until the client is compiled, but must be the first line of a log. A terminal can still show
 	// progress, because it erases that line again.
 	opener := *t
@@ -238,10 +242,10 @@ func (c *sweepCmd) conclude(t *tool, r *sweep.Result, store *sweep.Store, finish
 
 	interrupted := context.Cause(t.ctx)
 	err := errors.Join(stopErr, shrinkErr, checkSweep(r, c.namedChecks()...), interrupted)
-	if store == nil || shrinkErr != nil {
+	if store == nil || shrinkErr != nil && !host.Reached(shrinkErr) {
 		return err
 	}
-	if finished && interrupted == nil {
+	if finished && interrupted == nil && shrinkErr == nil {
 		s, reason := statusOf(err)
 		r.Verdict = &sweep.Verdict{Status: int(s), Reason: reason}
 	} else {

@@ -13,7 +13,7 @@ const (
 	PropertyHang      = "hang"
 	PropertySlotLeak  = "slot-leak"        // a table slot is neither in use nor free
 	PropertyCloseLeak = "close-leak"       // a resource is still in use after Shutdown
-	PropertyLeak      = "leak"             // goroutines or sockets pile up during a run
+	PropertyLeak      = "leak"             // goroutines, threads or sockets pile up during a run
 	PropertyIOLoop    = "client-io-loop"   // the I/O loop breaks its contract with the core
 	PropertyReports   = "client-reports"   // a caller's result differs from the core's
 	PropertyRedaction = "client-redaction" // the secret appears in a log or an error

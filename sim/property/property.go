@@ -158,7 +158,7 @@ var ofSimulator = []checker.Property{
 	},
 	{
 		ID:        adapter.PropertyLeak,
-		Statement: "The client does not accumulate goroutines or sockets from past connections or calls.",
+		Statement: "The client does not accumulate goroutines, threads or sockets from past connections or calls.",
 		Rules:     []string{"own-capacity"},
 		Title:     "The client leaks resources while running.",
 	},

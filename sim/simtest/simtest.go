@@ -193,7 +193,7 @@ func (o Options) runSelected(t *testing.T, r rerun) []failure {
 	defer s.Close()
 	s.Known = r.known(o.Known)
 	res, err := s.Run(r.seed, sim.Config{Spec: o.Spec, Repeat: true})
-	if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
+	if err = cmp.Or(err, s.Err(), sweep.Untestable(&res)); err != nil {
 		t.Fatal(err)
 	}
 	if res.Fails() {
@@ -268,7 +268,7 @@ func (o Options) sweep(ctx context.Context, progress func(*sweep.Total)) (*sweep
 		r := rerun{seed: total.Violations[id].FirstSeed, knownID: id}
 		s.Known = r.known(o.Known)
 		res, err := s.Run(r.seed, sim.Config{Spec: total.Spec})
-		if err != nil {
+		if err = cmp.Or(err, s.Err()); err != nil {
 			return total, failures, err
 		}
 		failures = append(failures, failure{r, res})
@@ -329,6 +329,9 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 	}
 
 	page := report.Explain(s, shown)
+	if err := s.Err(); err != nil {
+		t.Fatalf("%s    of seed %d, not shrunk: %v\n%s", report.Describe(&f.result), res.Seed, err, command)
+	}
 	page.Timeline.Run.Command = command
 	name := filepath.Join(t.ArtifactDir(), "run.html")
 	if err := report.WriteFile(name, page.Write); err != nil {

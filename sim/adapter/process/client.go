@@ -71,7 +71,7 @@ func (c *client) launch(now trace.Time, s *adapter.Setup) (ready string, err err
 		out, err = c.child.Step(wake, &adapter.Input{Kind: adapter.Tick})
 	}
 	c.log.addStep(out)
-	return "", fmt.Errorf("the driver failed to start: %w", c.log.quoteIn(withRemedy(err)))
+	return "", c.startError(err)
 }
 
 // checkGreeting returns an error unless the driver's initial protocol output is exactly one "ready" line.

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/adapter/internal/clientlog"
 	"ticketing/sim/adapter/process/internal/child"
 	"ticketing/sim/adapter/process/internal/lines"
@@ -26,7 +28,6 @@ var remedies = []struct {
 	{child.ErrBlocked, "start it outside a pipeline, and wait only for stdin, sockets, timers and other threads " +
 		"(for Go, use --client)"},
 	{child.ErrExited, "check that the command exists, is built, and reads stdin until EOF"},
-	{child.ErrKilled, "if the machine is low on memory, reduce --jobs"},
 	{child.ErrSpin, `block on stdin after printing "ready"`},
 	{child.ErrFlood, `print less before "ready"`},
 }
@@ -45,9 +46,40 @@ func withRemedy(err error) error {
 	return compiler.quoteIn(err)
 }
 
+// startError translates an error that occurred before the driver became ready.
+func (c *client) startError(err error) error {
+	if errors.Is(err, child.ErrExited) {
+		err = host.ExplainOutput(err, strings.Join(c.log.Summary(), "\n"))
+	}
+	if _, ok := errors.AsType[*child.FullError](err); ok {
+		err = fmt.Errorf("%w: %v", errFull, err)
+	}
+	return fmt.Errorf("the driver failed to start: %w", c.log.quoteIn(withRemedy(err)))
+}
+
+const errFull host.Limit = "the simulator's limit is reached"
+
+// perCallMax is how many threads or sockets a client may need for each concurrent call: one for each node, and one
+// more to spare.
+const perCallMax = trace.MaxNodes + 1
+
+// fullError decides why a driver has used up the simulator's threads or sockets. If its calls cannot explain that many,
+// it leaks them.
+func (c *client) fullError(e *child.FullError) error {
+	calls := c.calls.openMax
+	text := fmt.Sprintf("%v, and has had at most %d concurrent calls", e, calls)
+	if calls*perCallMax < e.Max {
+		return c.log.failure(adapter.PropertyLeak, e.What, text)
+	}
+	return fmt.Errorf("%w: %s; lower --callers", errFull, text)
+}
+
 // stepError translates an error that occurred after the driver became ready. It returns a [*trace.Failure] if the
 // client is at fault.
 func (c *client) stepError(err error) error {
+	if e, ok := errors.AsType[*child.FullError](err); ok {
+		return c.fullError(e)
+	}
 	e, ok := errors.AsType[*child.Error](err)
 	if !ok {
 		return err

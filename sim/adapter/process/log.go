@@ -24,6 +24,7 @@ type driverLog struct{ clientlog.Log }
 func (l *driverLog) addStep(out child.Output) (protocol []string) {
 	var logged strings.Builder
 	for _, line := range out.Lines {
+		line = strings.TrimPrefix(line, "\uFEFF") // Some runtimes start their output with a byte order mark.
 		if lines.IsProtocol(line) {
 			protocol = append(protocol, line)
 		} else {

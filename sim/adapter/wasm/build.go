@@ -16,6 +16,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/adapter/internal/cache"
 )
 
@@ -52,12 +53,16 @@ func Compile(ctx context.Context, pkg, file string, goFlags ...string) error {
 	if err != nil {
 		return err
 	}
+	dir, err := compileDir(ctx, pkg)
+	if host.Reached(err) { // The build will report any other error.
+		return err
+	}
 	// -checklinkname=0 lets package guest link to runtime internals. The remaining flags make the build reproducible.
-	build := []string{"build", "-C", compileDir(ctx, pkg), "-buildmode=c-shared", "-ldflags=-checklinkname=0",
+	build := []string{"build", "-C", dir, "-buildmode=c-shared", "-ldflags=-checklinkname=0",
 		"-trimpath", "-race=false", "-cover=false", "-o", file}
 	_, err = runGo(ctx, pkg, slices.Concat(build, inliningFlags(), goFlags)...)
 	switch {
-	case err == nil || ctx.Err() != nil:
+	case err == nil || ctx.Err() != nil || host.Reached(err):
 		return cmp.Or(ctx.Err(), err)
 	case pkg == Full:
 		return fmt.Errorf("--client full needs Go and must run in a module that can import %s: %w", fullPackage, err)
@@ -69,12 +74,12 @@ func Compile(ctx context.Context, pkg, file string, goFlags ...string) error {
 //
 // We compile [Full] in its own module so that it has the same hash in every project. (A Go binary embeds the name of
 // the main module.) Other guests, and vendored copies of Full, use the working directory.
-func compileDir(ctx context.Context, pkg string) string {
+func compileDir(ctx context.Context, pkg string) (string, error) {
 	if pkg != Full {
-		return "."
+		return ".", nil
 	}
-	dir, _ := runGo(ctx, pkg, "list", "-find", "-f", "{{.Module.Dir}}") // the build will report any error
-	return cmp.Or(strings.TrimSpace(string(dir)), ".")
+	dir, err := runGo(ctx, pkg, "list", "-find", "-f", "{{.Module.Dir}}")
+	return cmp.Or(strings.TrimSpace(string(dir)), "."), err
 }
 
 // Sources returns the paths that [Build] reads to compile pkg and its dependencies, excluding the standard library. The
@@ -121,10 +126,7 @@ func runGo(ctx context.Context, pkg string, args ...string) ([]byte, error) {
 		cmd := exec.CommandContext(ctx, "go", slices.Concat(args, []string{"-buildvcs=false", "--", pkg})...)
 		cmd.Env = slices.Concat(os.Environ(), []string{"GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0"}, env)
 		out, err := cmd.Output()
-		if exit, ok := errors.AsType[*exec.ExitError](err); ok && len(exit.Stderr) > 0 {
-			err = errors.New(string(bytes.TrimSpace(exit.Stderr)))
-		}
-		return out, err
+		return out, goError(err)
 	}
 
 	out, err := run()
@@ -138,6 +140,19 @@ func runGo(ctx context.Context, pkg string, args ...string) ([]byte, error) {
 	}
 	defer os.RemoveAll(dir)
 	return run("GOCACHE=" + dir)
+}
+
+// goError replaces the exit status of the go command with its stderr, or with the limit of the host that stopped it.
+func goError(err error) error {
+	exit, ok := errors.AsType[*exec.ExitError](err)
+	if !ok {
+		return host.Explain(err)
+	}
+	text := cmp.Or(string(bytes.TrimSpace(exit.Stderr)), err.Error())
+	if limit := host.ExplainOutput(errors.New("the go command failed"), text); host.Reached(limit) {
+		return limit // The text may be a long stack dump.
+	}
+	return errors.New(text)
 }
 
 // Load is the second half of [Build]: it returns the adapter for a file that [Compile] wrote for pkg. The guest sees

@@ -9,6 +9,7 @@ import (
 	"github.com/tetratelabs/wazero/experimental"
 
 	"ticketing/model/trace"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/adapter/internal/cache"
 )
 
@@ -17,6 +18,9 @@ const (
 	bootFunction = "ticketing_boot"
 	stepFunction = "ticketing_step"
 )
+
+// compilerBytes is about how much memory it takes to compile a guest to machine code.
+const compilerBytes = 512 << 20
 
 var errNotGuest = errors.New("its main function does not call guest.Main")
 
@@ -31,6 +35,9 @@ type program struct {
 }
 
 func newProgram(ctx context.Context, code []byte, env []string) (*program, error) {
+	if err := host.CheckMemory(compilerBytes); err != nil {
+		return nil, err
+	}
 	points := newPointInserter(code)
 	code, err := instrument(code, points)
 	if err != nil {

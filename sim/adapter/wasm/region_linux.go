@@ -4,16 +4,27 @@ package wasm
 
 import (
 	"os"
+	"sync"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"ticketing/sim/adapter/host"
 )
 
 // A region is the backing store for a [memory]. Its snapshot is a copy-on-write file mapping, so a run pays only for
 // the pages it touches.
 type region struct{ mapped []byte }
 
+// mapping keeps two regions from counting on the same free address space.
+var mapping sync.Mutex
+
 func newRegion() (region, error) {
+	mapping.Lock()
+	defer mapping.Unlock()
+	if err := host.CheckMemory(memoryMax); err != nil {
+		return region{}, err
+	}
 	mapped, err := unix.Mmap(-1, 0, memoryMax, unix.PROT_READ|unix.PROT_WRITE,
 		unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
 	return region{mapped}, err

@@ -9,7 +9,7 @@ import (
 )
 
 // MaxSlots is the maximum number of slots in a [Queue].
-const MaxSlots = 8192
+const MaxSlots = 1<<16 - 1
 
 // defaultInstants is the default number of instants that [Queue.Take] chooses from in each window. It is small enough
 // for an exhaustive search, but large enough to let events with overlapping windows interleave.

@@ -2,16 +2,21 @@ package scenario
 
 import (
 	"cmp"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
 
+	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
+	"ticketing/model/wire04"
 	"ticketing/network"
+	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/spec"
 )
 
 // fit adjusts the drawn parameters to the client under test.
@@ -181,10 +186,24 @@ func fitProcess(p *builder) {
 	p.Net.DelayMax = max(p.Net.DelayMax, 10*ms)
 }
 
+// wire04CallersMax limits the callers on wire 0.4, where each acquire uses a unique lease, which must fit in a byte.
+const wire04CallersMax = 128
+
+// CheckSizes returns an error if s asks for more callers or other nodes than the client can be run with.
+func CheckSizes(s spec.Spec, a *adapter.Adapter) error {
+	if s.Callers == 0 && s.Nodes == 0 || a.Traits(&demux.Options{}).Wire != trace.Wire04 {
+		return nil
+	}
+	if s.Callers > wire04CallersMax {
+		return fmt.Errorf("wire 0.4 can be run with at most %d callers, not %d", wire04CallersMax, s.Callers)
+	}
+	return wire04.CheckCluster(cmp.Or(s.Nodes, 1), "")
+}
+
 // fitWire04 keeps a run within what wire 0.4 can express.
 func fitWire04(p *builder) {
 	limitWork(p)
-	p.Callers = min(p.Callers, 128) // each acquire uses a unique lease, which must fit in a byte
+	p.Callers = min(p.Callers, wire04CallersMax)
 	p.Workload.WaitWithDeadline = min(p.Workload.WaitWithDeadline, uint32(trace.Wire04.MaxWait()/ms))
 	p.Nodes = cmp.Or(p.given.Nodes, p.Nodes|1)
 	p.Names = cluster.LoopbackNames

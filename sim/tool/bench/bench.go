@@ -13,6 +13,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/gob"
 	"fmt"
@@ -69,7 +70,7 @@ func (e *RunError) Error() string {
 }
 
 // Run runs the benchmark and returns one row per outage. It can fail with the context's error, a [*RunError], or an
-// error wrapping sweep.ErrWorker.
+// error wrapping sweep.ErrWorker or a host.Limit.
 func Run(ctx context.Context, o Options) ([]Row, error) {
 	seeds := coreSeeds
 	if o.Adapter.Cost > 1 || o.Adapter.Driver != "" {
@@ -144,7 +145,8 @@ func runAll(ctx context.Context, o Options, jobs []job) ([]measurement, error) {
 			r := worker.NewRunner(o.Adapter)
 			defer r.Close()
 			for i, ok := take(); ok && working.Err() == nil; i, ok = take() {
-				if results[i], err = jobs[i].runOn(r); err != nil {
+				results[i], err = jobs[i].runOn(r)
+				if err := cmp.Or(r.Err(), err); err != nil {
 					return err
 				}
 				finish(&results[i])

@@ -148,6 +148,9 @@ func (r *Report) explain(f *sweep.Finding) *Run {
 		return nil
 	}
 	run := Explain(r.Session, again.File)
+	if r.Session.Err() != nil {
+		return nil
+	}
 	run.Timeline.Run.Command = f.Command
 	return run
 }

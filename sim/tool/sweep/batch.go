@@ -87,7 +87,7 @@ func (w *batchRunner) close() {
 }
 
 // run runs a batch and then reruns its findings to confirm them. If a seed crashes the worker process, run stops after
-// that seed. Any returned error wraps ErrWorker or ErrDriver. The sum is valid even if there is an error.
+// that seed. Any returned error wraps ErrWorker, ErrDriver or a host.Limit. The sum is valid even if there is an error.
 func (w *batchRunner) run(b batch) (sum Sum, err error) {
 	crashed := false
 	switch {
@@ -102,6 +102,9 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 		sum.Crashes = 1
 	}
 	w.examineFindings(&sum)
+	if limit := w.primary.Err(); limit != nil {
+		return Sum{}, limit
+	}
 	return sum, err
 }
 

@@ -51,6 +51,9 @@ func (s *Store) Replay(ctx context.Context) error {
 			continue
 		}
 		f, found := s.runFile(e.Name())
+		if err := s.session.Err(); err != nil {
+			return err
+		}
 		s.result.Replayed = append(s.result.Replayed, f)
 		others = append(others, found...)
 		if err := s.Save(); err != nil {
@@ -225,7 +228,7 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 		return err
 	}
 	if res.ID() != f.ID { // The client is nondeterministic, or the example is a fuzzed run.
-		return nil
+		return session.Err()
 	}
 
 	// Some runs, such as crashes, cannot be shrunk. Save the full recording instead, if it is small enough.
@@ -237,8 +240,8 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 	case !isSmall(file):
 		file = replay.OfSeed(&res)
 	}
-	if ctx.Err() != nil {
-		return nil
+	if ctx.Err() != nil || session.Err() != nil {
+		return session.Err()
 	}
 	f.ReplayKnown = res.Known
 	if isShrunk {
@@ -252,6 +255,9 @@ func (s *Store) saveRun(session *Session, name string, run Recording, note strin
 	run.File.Locate(session)
 	run.File.Build = s.result.Build
 	run.File.Comment = s.comment(session, run.File, &run.Result) + note
+	if err := session.Err(); err != nil {
+		return err
+	}
 	return s.whileLocked(func() error { return run.File.Save(s.path(name)) })
 }
 

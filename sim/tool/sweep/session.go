@@ -35,8 +35,8 @@ func Untestable(r *sim.Result) error {
 // ErrWorker means that a worker process failed to start, or died in a way that no seed reproduces.
 var ErrWorker = worker.ErrProcess
 
-// ErrUnrepeatable accompanies [ErrWorker] if a worker process crashed by itself, rather than being killed or failing to
-// start. The cause may be state that the client kept from earlier runs.
+// ErrUnrepeatable accompanies [ErrWorker] if a worker process crashed by itself, rather than failing to start. The
+// cause may be state that the client kept from earlier runs.
 var ErrUnrepeatable = errors.New("the crash did not recur when the seeds were rerun")
 
 // Defaults for [adapter.Adapter.StepCPU] and [adapter.Adapter.ShrinkSteps].
@@ -97,10 +97,16 @@ func NewSession(a *adapter.Adapter) *Session {
 	return &Session{runner: worker.NewRunner(cmp.Or(a, core.Default))}
 }
 
-// fresh returns a new session with the same client and known list, which s's earlier runs cannot affect.
+// fresh returns a new session with the same client and known list, which s's earlier runs cannot affect. It
+// shares [Session.Err] with s.
 func (s *Session) fresh() *Session {
-	return &Session{Known: s.Known, runner: worker.NewRunner(s.runner.Adapter)}
+	return &Session{Known: s.Known, runner: s.runner.Fresh()}
 }
+
+// Err returns an error that wraps a host.Limit if the host or the simulator ran out of a resource during one of the
+// session's runs. That run and all later ones end with the verdict [sim.Unknown]. Check Err before using the outcome of
+// a replay, a shrink or a comparison of runs, which would otherwise blame the client.
+func (s *Session) Err() error { return s.runner.Err() }
 
 // Close stops the worker process and releases the clients' resources. A later run recreates them.
 func (s *Session) Close() error { return s.runner.Close() }

@@ -65,7 +65,7 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		if s.Progress != nil {
 			s.Progress(uint64(p.Steps), uint64(budget))
 		}
-		return ctx.Err() == nil
+		return ctx.Err() == nil && s.Err() == nil
 	})
 	if err != nil {
 		return f, "", err

@@ -73,7 +73,8 @@ var (
 // not reported as errors.
 //
 // Run returns an error if the Spec is invalid or o.Progress fails. If it has to stop with seeds remaining, it returns
-// [ErrWorker], [ErrDriver], [ErrCrashesMax] or [ErrFindingsMax]. The total is valid even if the error is non-nil.
+// [ErrWorker], [ErrDriver], [ErrCrashesMax], [ErrFindingsMax] or a host.Limit. The total is valid even if the error is
+// non-nil.
 func Run(ctx context.Context, o Options) (*Total, error) {
 	session := NewSession(o.Adapter)
 	var err error

@@ -3,6 +3,7 @@ package worker
 import (
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"ticketing/model/trace"
@@ -20,7 +21,8 @@ type crash struct {
 	panicked string        // first line of the panic message, including the value; empty if not a panic
 	frames   []stack.Frame // top frames of the printed stack trace; empty after a plain os.Exit
 
-	simulatorTimeout bool // the exceeded limit was simulatorCPU
+	simulatorTimeout bool   // the exceeded limit was simulatorCPU
+	refusedBytes     uint64 // size of the allocation that the host refused; 0 if the report does not say
 }
 
 // exitFatal is the Go runtime's exit status after a fatal error or panic.
@@ -31,6 +33,13 @@ const exitFatal = 2
 // middle of a line if the preceding output did not end with a newline.
 var crashHeadline = regexp.MustCompile(
 	`(?:runtime: .*\n)*(?:fatal error: (?:runtime: )?(.{1,100})|(panic): ).*(?:\n\t.*)*`)
+
+// threadRefused matches what the Go runtime prints before it aborts for lack of a thread.
+var threadRefused = regexp.MustCompile(`runtime: failed to create new OS thread|runtime/cgo: pthread_create failed`)
+
+// refusedSize captures the size of a failed allocation from a crash report.
+var refusedSize = regexp.MustCompile(
+	`(?:cannot allocate |VirtualAlloc of |runtime\.sysMapOS\(\w+\??, )(0x[[:xdigit:]]+|\d+)`)
 
 // cutCrashReport splits the output of a dead process into two parts: what the program printed, and the crash report
 // written by the Go runtime or the watchdog. It also returns a short reason for the crash, or "" if there is no report.
@@ -49,6 +58,9 @@ func cutCrashReport(status int, output string) (printed, report, reason string) 
 func newCrash(status int, output string) *crash {
 	_, report, reason := cutCrashReport(status, output)
 	c := &crash{frames: stack.Top(report), reason: reason}
+	if m := refusedSize.FindStringSubmatch(report); m != nil {
+		c.refusedBytes, _ = strconv.ParseUint(m[1], 0, 64)
+	}
 	switch {
 	case report == "": // A client can call os.Exit with any status, including the watchdog's.
 		c.reason = fmt.Sprint("exit status ", status)
@@ -67,6 +79,10 @@ func newCrash(status int, output string) *crash {
 func (c *crash) isMemoryRefused() bool {
 	return strings.Contains(c.reason, "out of memory") || strings.Contains(c.reason, "cannot allocate memory")
 }
+
+// isHostOutOfMemory reports whether the host refused an allocation that the watchdog could have allowed. A larger one,
+// such as a buffer with a corrupt length, is a crash on any host.
+func (c *crash) isHostOutOfMemory() bool { return c.isMemoryRefused() && c.refusedBytes <= heapMax }
 
 // A blame holds the verdict and property IDs used to attribute a crash to either the client or the simulator.
 type blame struct {

@@ -37,7 +37,7 @@ const neverTraced = math.MaxInt
 //
 // If the worker process crashes or hangs, Explore reports a violation along with the path that led to it. In that case,
 // or if the search hits [explore.LimitMemory], the state count is the only statistic available. The returned error may
-// wrap [ErrProcess].
+// wrap [ErrProcess] or a host.Limit.
 func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, error) {
 	o.Watch = nil
 	if r.process == nil {
@@ -103,7 +103,7 @@ type searchEnd struct {
 func (e *searchEnd) isOutOfMemory(traced bool) bool {
 	switch {
 	case e.crash == nil || !e.crash.isMemoryRefused():
-		return e.killed
+		return e.outOfMemory
 	case traced: // A single huge allocation in the client produces the same error.
 		return !e.inClient
 	}
@@ -135,7 +135,7 @@ func (e *searchEnd) crashReport() explore.Report {
 // runSearch runs j once in the worker process and tracks its progress. It forwards each poll to j.Options.Stop and
 // interrupts the search if Stop returns true.
 func (r *Runner) runSearch(j exploreJob) (end searchEnd, err error) {
-	end.outcome, err = r.process.do(job{Explore: &j}, func(m *message) bool {
+	end.outcome, err = r.do(job{Explore: &j}, func(m *message) bool {
 		switch {
 		case m.Crossing != nil:
 			end.inClient = m.Crossing.InClient

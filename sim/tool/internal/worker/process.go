@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/host"
 )
 
 const (
@@ -48,16 +49,16 @@ func newProcess(a *adapter.Adapter) *process {
 	return &process{argv: a.Worker}
 }
 
-// An outcome describes how a job ended: with a reply, a crash or, for searches only, a fatal signal.
+// An outcome describes how a job ended: with a reply, a crash or, for searches only, a lack of memory.
 type outcome struct {
 	reply
-	crash  *crash // non-nil if the job crashed the process
-	killed bool   // a signal killed the process during a search
+	crash       *crash // non-nil if the job crashed the process
+	outOfMemory bool   // the host killed a search or refused it memory
 }
 
 // do runs a job, starting the process if necessary. It calls handle for each message that arrives before the final
 // reply. If handle returns false, the job is abandoned. handle may be nil if the job sends only a reply. Any returned
-// error wraps ErrProcess.
+// error wraps ErrProcess or a [host.Limit].
 //
 // If a signal kills the process, the job is retried and its messages are delivered again from the start. Model-checking
 // jobs are not retried, because they were most likely killed for using too much memory and would be killed again.
@@ -67,7 +68,7 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 		ready := p.cmd != nil
 		if !ready {
 			if err := p.start(); err != nil {
-				return outcome{}, fmt.Errorf("%w: %w", ErrProcess, err)
+				return outcome{}, host.Explain(fmt.Errorf("%w: %w", ErrProcess, err))
 			}
 			var first reply // A new process sends a reply once it is ready.
 			if first, ready = p.receive(nil); ready && first.Executable != Identity() {
@@ -82,22 +83,27 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 		}
 
 		state = p.wait()
-		if !state.Exited() {
+		output := string(p.pipe.recent)
+		c := newCrash(state.ExitCode(), output)
+		switch {
+		case threadRefused.MatchString(output):
+			return outcome{}, fmt.Errorf("%w: a worker process cannot start a thread", host.Threads)
+		case ready && j.Explore != nil && (!state.Exited() || c.isHostOutOfMemory()):
+			return outcome{outOfMemory: true}, nil
+		case !state.Exited():
 			// The process was killed by a signal, either from another program or from p.receive after a garbled
 			// message. Do not blame the job: if it had crashed, the Go runtime would have exited with a status code.
-			if ready && j.Explore != nil {
-				return outcome{killed: true}, nil
-			}
 			continue
-		}
-		if !ready {
-			return outcome{}, fmt.Errorf("%w to start: %v: %.200q", ErrProcess, state, p.pipe.recent)
+		case c.isHostOutOfMemory():
+			return outcome{}, fmt.Errorf("%w: a worker process failed with %q", host.Memory, c.reason)
+		case !ready:
+			return outcome{}, host.ExplainOutput(fmt.Errorf("%w to start: %v: %.200q", ErrProcess, state, output), output)
 		}
 		printed, _, _ := cutCrashReport(state.ExitCode(), string(p.pipe.held))
 		p.pipe.release(len(printed))
-		return outcome{crash: newCrash(state.ExitCode(), string(p.pipe.recent))}, nil
+		return outcome{crash: c}, nil
 	}
-	return outcome{}, fmt.Errorf("%w %d times in a row: %v", ErrProcess, attemptsMax, state)
+	return outcome{}, fmt.Errorf("%w: a worker died %d times in a row (%v)", host.Killed, attemptsMax, state)
 }
 
 // start runs this executable as a worker process, with one pipe for its jobs and another for all its output.

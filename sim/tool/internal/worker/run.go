@@ -9,7 +9,6 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/scenario"
-	"ticketing/sim/property"
 )
 
 // This file implements the parent's side of a single run in a worker process. See server.runConfig for the worker's
@@ -33,7 +32,7 @@ func (r *Runner) runInWorker(seed uint64, c sim.Config, onPrint func(trace.LogLi
 			onPrint(trace.LogLine{Step: caller.current.Step, At: caller.current.At, Client: trace.None, Text: line})
 		}
 	}
-	end, err := r.process.do(job{Run: &first}, caller.handle)
+	end, err := r.do(job{Run: &first}, caller.handle)
 	res := end.Result
 	if end.crash != nil {
 		res, err = r.locateCrash(j, caller)
@@ -45,7 +44,7 @@ func (r *Runner) runInWorker(seed uint64, c sim.Config, onPrint func(trace.LogLi
 	if err != nil {
 		// The worker process failed for a reason unrelated to the seed, so the client could not be tested.
 		res = sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed)}
-		SetFailure(&res, sim.InternalError, property.AdapterError, err.Error())
+		r.setUntested(&res, err)
 	}
 	return res, nil
 }
@@ -110,7 +109,7 @@ func (r *Runner) runTraced(j runJob, caller *relay) (outcome, error) {
 
 	inClient := false // whether client code is running
 	caller.current = stepStart{}
-	end, err := r.process.do(job{Run: &j}, func(m *message) bool {
+	end, err := r.do(job{Run: &j}, func(m *message) bool {
 		if m.Crossing != nil {
 			inClient = m.Crossing.InClient
 		}

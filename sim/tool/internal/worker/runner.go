@@ -23,10 +23,12 @@ package worker
 import (
 	"fmt"
 	"path"
+	"sync/atomic"
 
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/internal/stack"
 	"ticketing/sim/property"
@@ -39,7 +41,8 @@ type Runner struct {
 	Adapter *adapter.Adapter // must not be changed
 
 	local   *sim.Runner
-	process *process // nil if simulations run in-process
+	process *process               // nil if simulations run in-process
+	limit   *atomic.Pointer[error] // see Err
 
 	// These hooks are set only inside a worker process.
 	watch  func(inClient bool) // called whenever control enters or leaves the client
@@ -48,7 +51,51 @@ type Runner struct {
 
 // NewRunner returns a Runner for adapter a. The worker process is started on first use.
 func NewRunner(a *adapter.Adapter) *Runner {
-	return &Runner{Adapter: a, local: sim.NewRunner(a), process: newProcess(a)}
+	return &Runner{Adapter: a, local: sim.NewRunner(a), process: newProcess(a), limit: new(atomic.Pointer[error])}
+}
+
+// Fresh returns a Runner with its own clients and worker process, which shares [Runner.Err] with r.
+func (r *Runner) Fresh() *Runner {
+	fresh := NewRunner(r.Adapter)
+	fresh.limit = r.limit
+	return fresh
+}
+
+// Err returns the first error that wrapped a [host.Limit], or nil. After such an error, every job fails with it at
+// once. So code that compares or combines runs need not check each of them, but its caller must check Err before it
+// uses the conclusion.
+func (r *Runner) Err() error {
+	if err := r.limit.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// noteLimit reports whether err is due to a limit, and if so, remembers it for [Runner.Err].
+func (r *Runner) noteLimit(err error) bool {
+	if err = host.Explain(err); !host.Reached(err) {
+		return false
+	}
+	r.limit.CompareAndSwap(nil, &err)
+	return true
+}
+
+// do runs a job in the worker process, unless a limit has been reached. See [process.do].
+func (r *Runner) do(j job, handle func(*message) bool) (end outcome, err error) {
+	if err = r.Err(); err == nil {
+		end, err = r.process.do(j, handle)
+		r.noteLimit(err)
+	}
+	return end, err
+}
+
+// setUntested records in res that err prevented the run.
+func (r *Runner) setUntested(res *sim.Result, err error) {
+	verdict := sim.InternalError
+	if r.noteLimit(err) {
+		verdict = sim.Unknown
+	}
+	SetFailure(res, verdict, property.AdapterError, err.Error())
 }
 
 // Close stops the worker process and releases the clients' resources. A later run recreates them.
@@ -127,10 +174,13 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result) {
 			r.onStep(current)
 		}
 	}
-	res, err := r.local.Run(seed, c)
+	err := r.Err()
+	if err == nil {
+		res, err = r.local.Run(seed, c)
+	}
 	if err != nil {
 		res = unfinished
-		SetFailure(&res, sim.InternalError, property.AdapterError, err.Error())
+		r.setUntested(&res, err)
 	}
 	return res
 }
@@ -147,11 +197,11 @@ type Batch interface {
 func (r *Runner) UsesWorker() bool { return r.process != nil }
 
 // RunBatch runs b in the worker process and returns the result of b.Run. If the process crashes, RunBatch returns a
-// one-line description of the crash instead. Any returned error wraps [ErrProcess].
+// one-line description of the crash instead. Any returned error wraps [ErrProcess] or a [host.Limit].
 //
 // RunBatch must be called only if [Runner.UsesWorker] returns true.
 func (r *Runner) RunBatch(b Batch) (sum any, crash string, err error) {
-	end, err := r.process.do(job{Batch: b}, nil)
+	end, err := r.do(job{Batch: b}, nil)
 	if end.crash != nil {
 		crash = end.crash.reason
 	}

@@ -39,7 +39,7 @@ func (r *Runner) Shrink(f *replay.File, known spec.Known, budget int64, report f
 	if r.process == nil {
 		return r.shrinkHere(f, known, budget, report)
 	}
-	_, err := r.process.do(job{Shrink: &shrinkJob{File: f, Known: known, Budget: budget}}, func(m *message) bool {
+	_, err := r.do(job{Shrink: &shrinkJob{File: f, Known: known, Budget: budget}}, func(m *message) bool {
 		return report(*m.Progress)
 	})
 	return err

@@ -1,6 +1,9 @@
 package child
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Possible values of [Error.Kind].
 var (
@@ -8,15 +11,25 @@ var (
 	ErrNoCompiler  = errors.New("no working C compiler")
 	ErrNoPreload   = errors.New("the program does not use the preload library")
 	ErrExited      = errors.New("the process exited")
-	ErrKilled      = errors.New("the process keeps being killed by external signals")
 	ErrSpin        = errors.New("the process is stuck in a busy loop")
 	ErrFlood       = errors.New("the process produced too much output")
 	ErrBlocked     = errors.New("the process is blocked in a call that is not simulated")
 )
 
+// A FullError means that a process wants more threads or sockets than the preload library supports.
+type FullError struct {
+	What string // "threads" or "sockets"
+	Max  int
+}
+
+// Error names the limit.
+func (e *FullError) Error() string {
+	return fmt.Sprintf("the driver needs more than %d %s", e.Max, e.What)
+}
+
 // An Error describes why a process cannot start or continue.
 type Error struct {
-	Kind   error  // one of this package's Err variables
+	Kind   error  // one of this package's Err variables, or a host.Limit
 	Detail string // may be empty
 	Stderr string // the compiler's error output; a process's stderr is in its Output instead
 

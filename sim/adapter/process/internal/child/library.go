@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"embed"
+	"fmt"
 	"io/fs"
 	"math/bits"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/adapter/internal/cache"
 )
 
@@ -73,11 +75,13 @@ func compile(ctx context.Context, path string) error {
 	cmd := exec.CommandContext(ctx, compiler[0], args...)
 	cmd.Dir = dir
 	output, err := cmd.CombinedOutput()
-	switch {
+	switch limit := host.ExplainOutput(err, string(output)); {
 	case err == nil:
 		return os.Rename(filepath.Join(dir, "preload.so"), path)
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case host.Reached(limit):
+		return fmt.Errorf("cannot compile the preload library: %w", limit)
 	case lacksGlibc(ctx, compiler):
 		return &Error{Kind: ErrUnsupported, Detail: "the compiler uses a different C library"}
 	default:

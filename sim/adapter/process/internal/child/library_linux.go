@@ -16,9 +16,13 @@ func publish(code []byte) (path string, err error) {
 	if err != nil {
 		return "", os.NewSyscallError("memfd_create", err)
 	}
-	if n, err := unix.Write(fd, code); n < len(code) {
-		unix.Close(fd)
-		return "", fmt.Errorf("cannot copy the preload library to memory: %v", err)
+	for len(code) > 0 {
+		n, err := unix.Write(fd, code)
+		if err != nil {
+			unix.Close(fd)
+			return "", fmt.Errorf("cannot copy the preload library to memory: %w", err)
+		}
+		code = code[n:]
 	}
 
 	// Look up our PID in procfs, because it differs from os.Getpid in a container that shares the host's procfs.

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"ticketing/sim/adapter/host"
 )
 
 // The channels connected to a process. The simulator reads from the channels listed before stdin.
@@ -23,6 +25,10 @@ const (
 	stdin
 	channels
 )
+
+// descriptorsMin is the lowest limit on open files under which a process is started. It has room for the preload
+// library's 400 sockets, and for the runtime's own files, whose errors we cannot see.
+const descriptorsMin = 1024
 
 // A link holds the operating system resources behind a [Process].
 type link struct {
@@ -50,6 +56,10 @@ func openLink(config *Config, console *console) (*link, error) {
 func (l *link) start(config *Config) (err error) {
 	if len(config.Argv) == 0 {
 		return errors.New("the command is empty")
+	}
+	var limit unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) == nil && limit.Max < descriptorsMin {
+		return fmt.Errorf("%w: a driver needs %d, and the limit is %d", host.Descriptors, descriptorsMin, limit.Max)
 	}
 	var theirs [channels]*os.File
 	for i := range theirs {
@@ -155,14 +165,17 @@ func (l *link) receive() (message, error) {
 		if l.ends[control].Revents != 0 {
 			if n, _ := unix.Read(l.fd(control), l.packet[:]); n > 0 {
 				l.watchdog.progress()
-				return parseMessage(l.packet[:n]), nil
+				m := parseMessage(l.packet[:n])
+				if m.kind == kindExhausted {
+					return m, host.Explain(fmt.Errorf("the driver cannot get %s: %w", m.data, syscall.Errno(m.value)))
+				}
+				return m, nil
 			}
 			l.closeChannel(control)
 		}
 		if l.watchdog.exited || l.fd(control) < 0 && l.fd(stdout) < 0 {
 			l.close()
-			state := l.cmd.ProcessState
-			return message{}, &Error{Kind: ErrExited, Detail: state.String(), signaled: wasSignaled(state)}
+			return message{}, exitError(l.cmd.ProcessState)
 		}
 		if err := l.watchdog.check(); err != nil {
 			return message{}, err
@@ -174,15 +187,25 @@ func (l *link) receive() (message, error) {
 var faultSignals = []syscall.Signal{unix.SIGSEGV, unix.SIGBUS, unix.SIGILL, unix.SIGFPE, unix.SIGTRAP, unix.SIGABRT,
 	unix.SIGSYS, unix.SIGPIPE}
 
-// wasSignaled reports whether a command was terminated by a signal that is not in faultSignals.
-func wasSignaled(state *os.ProcessState) bool {
+// exitError describes how a command ended.
+func exitError(state *os.ProcessState) *Error {
 	const base = 128 // shells, and runtimes that catch a signal, exit with 128 plus the signal number
 	status := state.Sys().(syscall.WaitStatus)
 	signal := syscall.Signal(status.ExitStatus() - base)
 	if status.Signaled() {
 		signal = status.Signal()
 	}
-	return unix.SignalName(signal) != "" && !slices.Contains(faultSignals, signal)
+
+	e := &Error{Kind: ErrExited, Detail: state.String()}
+	switch signal {
+	case unix.SIGXFSZ:
+		e.Kind = host.FileSize
+	case unix.SIGXCPU:
+		e.Kind = host.CPUTime
+	default:
+		e.signaled = unix.SignalName(signal) != "" && !slices.Contains(faultSignals, signal)
+	}
+	return e
 }
 
 // drain passes a pipe's contents to add if the latest poll found the pipe readable.

@@ -19,6 +19,8 @@ const (
 	kindRead
 	kindBlock
 	kindUsed
+	kindExhausted
+	kindFull
 
 	kindAnswer
 	kindTick

@@ -8,6 +8,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/adapter/internal/leak"
 	"ticketing/sim/engine/choice"
 )
@@ -60,6 +61,7 @@ type Process struct {
 	link     *link
 	console  console
 	journal  []exchange // every exchange since the process started; see revive.go
+	oomKills string     // the kernel's count when the process started
 	conns    map[trace.ConnID]*conn
 	sockets  leak.Sockets
 	now      trace.Time       // the latest time seen in any step
@@ -69,12 +71,12 @@ type Process struct {
 }
 
 // Start starts a process at time 0 and runs it until it is idle. On success, the caller must call Close. Any error is
-// either an [*Error] or an operating system error.
+// an [*Error], a [*FullError], a [host.Limit] or an operating system error.
 func Start(config Config) (*Process, Output, error) {
-	p := &Process{config: config, conns: map[trace.ConnID]*conn{}}
+	p := &Process{config: config, conns: map[trace.ConnID]*conn{}, oomKills: oomKills()}
 	var err error
 	if p.link, err = openLink(&config, &p.console); err != nil {
-		return nil, Output{}, err
+		return nil, Output{}, host.Explain(err)
 	}
 
 	p.err = p.serve(startCPUMax)
@@ -169,6 +171,8 @@ func (p *Process) serve(cpuMax time.Duration) error {
 			p.noteRead(m.conn)
 		case kindBlock:
 			p.effects = append(p.effects, adapter.Effect{Kind: adapter.Block, Conn: m.conn})
+		case kindFull:
+			return &FullError{What: string(m.data), Max: int(m.value)}
 		case kindUsed:
 			p.config.Used(string(m.data))
 		default:

@@ -4,12 +4,17 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"os"
+	"strings"
 	"time"
+
+	"ticketing/sim/adapter/host"
 )
 
 // This file restarts processes that are killed from outside, for example by the kernel's OOM killer. That is not the
 // client's fault and should not affect the run. The program is deterministic, so we can restore its state by replaying
-// its inputs in a new process. If the new process dies at the same point, the program itself is to blame.
+// its inputs in a new process. If the new process dies at the same point, the program itself is to blame,
+// unless the kernel has run out of memory meanwhile.
 
 const (
 	// deathsMax is how many times a process may be killed between two of its messages before the simulator gives up.
@@ -58,6 +63,9 @@ func (p *Process) receive(cpuMax time.Duration) (message, error) {
 	if isSignaled(err) {
 		m, err = p.revive(err, cpuMax)
 	}
+	if isSignaled(err) && oomKills() != p.oomKills {
+		err = &Error{Kind: host.Memory, Detail: err.Error()}
+	}
 	if err == nil {
 		p.remember(exchange{received: m.clone()})
 	}
@@ -67,7 +75,7 @@ func (p *Process) receive(cpuMax time.Duration) (message, error) {
 // revive restarts a killed process and returns the new process's next message. death is the original exit error.
 func (p *Process) revive(death error, cpuMax time.Duration) (message, error) {
 	if len(p.journal) == journalMax {
-		return message{}, &Error{Kind: ErrKilled, Detail: fmt.Sprintf("%v, in a run too long to replay", death)}
+		return message{}, &Error{Kind: host.Killed, Detail: fmt.Sprintf("%v, in a run too long to replay", death)}
 	}
 
 	printed := p.console
@@ -82,6 +90,9 @@ func (p *Process) revive(death error, cpuMax time.Duration) (message, error) {
 				return m, err
 			}
 		}
+		if err := host.Explain(err); host.Reached(err) {
+			return message{}, err
+		}
 		if !isSignaled(err) { // the replacement diverged, so report the original failure
 			p.console = printed
 			return message{}, death
@@ -90,7 +101,7 @@ func (p *Process) revive(death error, cpuMax time.Duration) (message, error) {
 	if samePoint {
 		return message{}, death
 	}
-	return message{}, &Error{Kind: ErrKilled, Detail: fmt.Sprintf("%v, %d times in a row", death, deathsMax)}
+	return message{}, &Error{Kind: host.Killed, Detail: fmt.Sprintf("%v, %d times in a row", death, deathsMax)}
 }
 
 // catchUp starts a new process and replays the journal to it.
@@ -142,4 +153,12 @@ func (p *Process) receiveAgain(want *message) error {
 func isSignaled(err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && e.signaled
+}
+
+// oomKills returns the number of processes that the kernel has killed for lack of memory, or "" if it does not say.
+func oomKills() string {
+	text, _ := os.ReadFile("/proc/vmstat")
+	_, rest, _ := strings.Cut(string(text), "\noom_kill ")
+	count, _, _ := strings.Cut(rest, "\n")
+	return count
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ticketing/sim/adapter/host"
 )
 
 // counting is a program whose output depends on all its earlier input. Each step ends in the middle of a line.
@@ -49,5 +51,5 @@ func TestRepeatedSignalsAreNotACrash(t *testing.T) {
 	p, _ := start(t, configFor(t, `[ ! -e started ] || kill -s KILL $$; : >started; `+counting))
 	require.NoError(t, syscall.Kill(p.Pid(), syscall.SIGKILL))
 	_, err := p.Send(0, "1")
-	require.ErrorIs(t, err, ErrKilled)
+	require.ErrorIs(t, err, host.Killed)
 }
