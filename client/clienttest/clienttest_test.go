@@ -428,13 +428,27 @@ func TestOverTCP(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, client.Released, ending)
 	require.NoError(t, c.Close(context.Background()))
-	require.Panics(t, func() { clienttest.New(clienttest.Options{Addrs: []string{"a:1", "b:1"}}) })
+}
+
+func TestNamedNodesInMemory(t *testing.T) {
+	s := clienttest.New(clienttest.Options{Addrs: []string{"a:1", "b:1"}})
+	defer s.Close()
+	s.SetLeader(1)
+	c, err := client.New(s.ClientOptions())
+	require.NoError(t, err)
+	defer c.Close(t.Context())
+	_, ok, err := c.Acquire(t.Context(), "key", client.AcquireOptions{Lease: time.Minute})
+	require.NoError(t, err)
+	require.True(t, ok)
 }
 
 func TestInvalidOptions(t *testing.T) {
 	for text, o := range map[string]clienttest.Options{
-		"-1 nodes":                         {Nodes: -1},
-		`unknown violation "double_grant"`: {Violation: "double_grant"},
+		"2 nodes, 1 addresses":                   {Nodes: 2, Addrs: []string{"a:1"}},
+		"Addrs with TCP needs Listeners":         {TCP: true, Addrs: []string{"a:1"}},
+		`address "a:1" is malformed or repeated`: {Addrs: []string{"a:1", "a:1"}},
+		"-1 nodes":                               {Nodes: -1},
+		`unknown violation "double_grant"`:       {Violation: "double_grant"},
 	} {
 		require.PanicsWithValue(t, "clienttest: invalid options: "+text, func() { clienttest.New(o) })
 	}

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
 	"ticketing/client"
+	"ticketing/client/wire"
 	"ticketing/model/wire04"
 	"ticketing/sim/engine/clock"
 	"ticketing/sim/engine/server"
@@ -15,7 +17,7 @@ import (
 
 // Options configures a Server. The zero value is a single in-memory node.
 type Options struct {
-	Nodes      int    // number of nodes; default 1
+	Nodes      int    // number of nodes; default len(Addrs), or 1
 	TCP        bool   // listen on loopback TCP instead of in memory
 	Secret     string // secret that clients authenticate with; may be empty
 	FirstToken uint64 // all granted tokens are higher than this
@@ -33,7 +35,8 @@ type Options struct {
 
 	// Listeners, if set, provides one listener per node and overrides Nodes and TCP. Server.Close closes them.
 	Listeners []net.Listener
-	// Addrs lists the addresses the nodes advertise. It defaults to the listeners' addresses.
+	// Addrs lists the addresses the nodes advertise. It defaults to the listeners' addresses. In memory, the nodes
+	// listen on these addresses. With TCP, it needs Listeners, because the system chooses the ports otherwise.
 	Addrs []string
 
 	// Refused, if set, is called for each rejected connection. It is never called concurrently, and it must not block
@@ -107,18 +110,27 @@ func New(o Options) *Server {
 		panic(fmt.Sprintf("clienttest: invalid options: unknown violation %q", o.Violation))
 	}
 
-	o.Nodes = cmp.Or(o.Nodes, 1)
+	if len(o.Addrs) > 0 && o.TCP && len(o.Listeners) == 0 {
+		panic("clienttest: invalid options: Addrs with TCP needs Listeners")
+	}
+	for i, addr := range o.Addrs {
+		if wire.CheckAddr(addr) != nil || slices.Contains(o.Addrs[:i], addr) {
+			panic(fmt.Sprintf("clienttest: invalid options: address %.200q is malformed or repeated", addr))
+		}
+	}
+
+	o.Nodes = cmp.Or(len(o.Listeners), o.Nodes, len(o.Addrs), 1)
+	if len(o.Addrs) > 0 && len(o.Addrs) != o.Nodes {
+		panic(fmt.Sprintf("clienttest: invalid options: %d nodes, %d addresses", o.Nodes, len(o.Addrs)))
+	}
+	if err := wire04.CheckCluster(o.Nodes, o.Secret); o.Wire04 && err != nil {
+		panic("clienttest: invalid options: " + err.Error())
+	}
 	o.ViolationEvery = cmp.Or(o.ViolationEvery, 20)
 
 	s := &Server{opts: o, start: time.Now(), timerAt: clock.Never}
 	s.names.numbers = map[string]int32{}
 	s.listen()
-	if len(s.Addrs) != len(s.listeners) {
-		panic(fmt.Sprintf("clienttest: invalid options: %d nodes, %d addresses", len(s.listeners), len(s.Addrs)))
-	}
-	if err := wire04.CheckCluster(len(s.Addrs), o.Secret); o.Wire04 && err != nil {
-		panic("clienttest: invalid options: " + err.Error())
-	}
 	s.stalls = make([]Stall, len(s.Addrs))
 
 	s.state.Host = (*host)(s)
@@ -153,26 +165,29 @@ func New(o Options) *Server {
 // listen creates the network, and any listeners and addresses that the options do not supply.
 func (s *Server) listen() {
 	s.Network = NewNetwork(nil)
-	s.listeners = s.opts.Listeners
-	s.Addrs = s.opts.Addrs
-	if s.opts.TCP || s.listeners != nil {
+	s.listeners = slices.Clone(s.opts.Listeners)
+	s.Addrs = slices.Clone(s.opts.Addrs)
+	if s.opts.TCP || len(s.listeners) > 0 {
 		s.Network = NewNetwork(DialTCP)
 	}
 
-	for i := 0; s.opts.Listeners == nil && i < s.opts.Nodes; i++ {
-		if !s.opts.TCP {
+	for i := len(s.listeners); i < s.opts.Nodes; i++ {
+		switch {
+		case s.opts.TCP:
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				panic("clienttest: " + err.Error())
+			}
+			s.listeners = append(s.listeners, l)
+		case len(s.Addrs) > 0:
+			s.listeners = append(s.listeners, s.Network.Listen(s.Addrs[i]))
+		default:
 			s.listeners = append(s.listeners, s.Network.Listen(fmt.Sprintf("node-%d:1", i)))
-			continue
 		}
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			panic("clienttest: " + err.Error())
-		}
-		s.listeners = append(s.listeners, l)
 	}
 
-	for i := 0; s.opts.Addrs == nil && i < len(s.listeners); i++ {
-		s.Addrs = append(s.Addrs, s.listeners[i].Addr().String())
+	for _, l := range s.listeners[len(s.Addrs):] {
+		s.Addrs = append(s.Addrs, l.Addr().String())
 	}
 }
 

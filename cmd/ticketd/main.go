@@ -5,6 +5,8 @@
 //	ticketd    # one node on 127.0.0.1:5225
 //	ticketd --listen 127.0.0.1:5225,127.0.0.1:5226 --rotate-leader 5s --secret-file FILE
 //
+// Leader hints name the nodes as --listen does, or as --advertise does if it is set. Give clients the same names.
+//
 // With --wire 0.4, ticketd serves version 0.4.0 clients instead. Multi-key requests (key sets) are not supported. In
 // this mode there must be 1, 3 or 5 nodes, and clients must list the nodes in the same order as --listen. The secret,
 // if set, must be at least 16 bytes long. If there are several nodes, clients must also know the cluster's fingerprint,
@@ -36,6 +38,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -63,6 +66,7 @@ type cli struct {
 }
 
 func main() {
+	signal.Ignore(syscall.SIGPIPE) // Keep serving when nobody reads the output any more.
 	if err := run(context.Background(), os.Args[1:], os.Stdin, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "ticketd:", err)
 		os.Exit(2)
@@ -92,6 +96,14 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 		return err
 	}
 
+	names := make([]string, len(listeners))
+	for i, l := range listeners {
+		names[i] = nameOf(c.Listen[i], l)
+	}
+	if len(c.Advertise) == 0 {
+		c.Advertise = names
+	}
+
 	ctx, stop := signal.NotifyContext(ctx, signals.Shutdown()...)
 	defer stop()
 
@@ -110,12 +122,23 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 	defer srv.Close()
 
 	out.print("for tests only: all locks are in memory")
-	for i, l := range listeners {
-		out.print("node %d listening on %s", i, l.Addr())
+	for i, name := range names {
+		out.print("node %d listening on %s", i, name)
 	}
 	go serveCommands(srv, stdin, out)
 	rotateLeader(ctx, srv, c.RotateLeader)
 	return nil
+}
+
+// nameOf returns the address that l was given, with the port filled in if the system chose it. A client follows a hint
+// only if it is spelled like one of its addresses, so the name must not be resolved.
+func nameOf(given string, l net.Listener) string {
+	host, port, _ := net.SplitHostPort(given)
+	if strings.Trim(port, "0") != "" {
+		return given
+	}
+	_, port, _ = net.SplitHostPort(l.Addr().String())
+	return net.JoinHostPort(host, port)
 }
 
 // rotateLeader passes leadership to the next node every interval until ctx is done. An interval of 0 disables rotation.
@@ -185,12 +208,22 @@ func (c *cli) check() (secret string, err error) {
 	if len(c.Advertise) != 0 && len(c.Advertise) != len(c.Listen) {
 		return "", fmt.Errorf("--advertise: %d addresses for %d nodes", len(c.Advertise), len(c.Listen))
 	}
-	for _, a := range c.Advertise {
+	for _, a := range c.Listen {
+		host, _, err := net.SplitHostPort(a)
+		isWildcard := err == nil && (host == "" || net.ParseIP(host).IsUnspecified())
+		if isWildcard && len(c.Listen) > 1 && len(c.Advertise) == 0 && c.Wire == "0.3" {
+			return "", fmt.Errorf("--listen: %s names no host for the leader hints; add --advertise", a)
+		}
+	}
+	for i, a := range c.Advertise {
 		if err := wire.CheckAddr(a); err != nil {
 			return "", fmt.Errorf("--advertise: %w", err)
 		}
 		if strings.ContainsFunc(a, unicode.IsSpace) {
 			return "", fmt.Errorf("--advertise: %q contains whitespace", a)
+		}
+		if slices.Contains(c.Advertise[:i], a) {
+			return "", fmt.Errorf("--advertise: two nodes are named %s", a)
 		}
 	}
 	if c.RotateLeader < 0 || c.RotateLeader > 0 && len(c.Listen) < 2 {

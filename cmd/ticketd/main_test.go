@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -19,6 +20,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client"
@@ -74,6 +76,45 @@ func TestServes(t *testing.T) {
 	}
 	stop()
 	require.NoError(t, <-ended)
+}
+
+// TestMain lets a test run ticketd as a process.
+func TestMain(m *testing.M) { testscript.Main(m, map[string]func(){"ticketd": main}) }
+
+// The client follows a hint only if it has the name that the client was given. The server logs the rejected client to
+// an output that nobody reads any more.
+func TestHostNamesAndClosedOutput(t *testing.T) {
+	t.Setenv("TICKETD_SECRET", "")
+	cmd := exec.CommandContext(t.Context(), "ticketd", "--listen=localhost:0,localhost:0")
+	output, err := cmd.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
+	t.Cleanup(func() { cmd.Wait() })
+	var addrs []string
+	for lines := bufio.NewScanner(output); len(addrs) < 2 && lines.Scan(); {
+		addrs = append(addrs, regexp.MustCompile(`localhost:\d+`).FindAllString(lines.Text(), 1)...)
+	}
+	require.Len(t, addrs, 2)
+	require.NoError(t, output.Close())
+
+	converse := func(secret string) string {
+		conn, err := net.Dial("tcp", addrs[1])
+		require.NoError(t, err)
+		defer conn.Close()
+		in := bufio.NewReader(conn)
+		challenge, err := in.ReadString('\n')
+		require.NoError(t, err)
+		digest := wire.Digest(secret, []byte(strings.Fields(challenge)[1]))
+		request := wire.Append(nil, &wire.Message{Op: wire.OpDigest, Text: digest[:]})
+		_, err = conn.Write(wire.Append(request, &wire.Message{Op: wire.OpRelease, Key: []byte("k"), Token: 1}))
+		require.NoError(t, err)
+		reply, _ := in.ReadString('\n')
+		return reply
+	}
+	for range 20 {
+		converse("wrong")
+	}
+	require.Contains(t, converse(""), addrs[0])
 }
 
 // stuck is a writer that blocks forever, like a pipe that nobody reads.
@@ -195,6 +236,7 @@ func TestInvalidArguments(t *testing.T) {
 		"--advertise=a\nb:1":                "--advertise: ",
 		"--wire=0.1":                        "--wire must be one of",
 		"--wire=0.4":                        "a secret of at least 16 bytes",
+		"--listen=:0,:0":                    "add --advertise",
 		"--listen=x":                        "--listen: ",
 		"--listen=":                         "--listen: ",
 		"--listen=" + taken.Addr().String(): "address already in use",
@@ -210,7 +252,7 @@ func TestInvalidArguments(t *testing.T) {
 		require.Empty(t, stdout.String())
 	}
 	t.Setenv("TICKETD_SECRET", "")
-	err = run(context.Background(), []string{"--listen=127.0.0.1:0,:0"}, strings.NewReader(""), io.Discard)
+	err = run(context.Background(), []string{"--listen=:0"}, strings.NewReader(""), io.Discard)
 	require.ErrorContains(t, err, "--listen: :0 is not a loopback address")
 	require.NoError(t, run(context.Background(), []string{"--help"}, strings.NewReader(""), io.Discard))
 }
