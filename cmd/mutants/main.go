@@ -67,6 +67,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -83,6 +84,7 @@ import (
 	"ticketing/sim/spec"
 
 	"github.com/alecthomas/kong"
+	"ticketing/sim/tool/output"
 )
 
 // options holds the flags that select mutants and limit the effort spent on each.
@@ -185,9 +187,8 @@ func (o *options) run(ctx context.Context) error {
 	if o.Compile {
 		return m.checkCompiles(ctx, o, os.Stderr)
 	}
-	var file *os.File
 	if o.Table != "" { // Create the file first, so that a bad path does not waste a long run.
-		if file, err = os.OpenFile(o.Table, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666); err != nil {
+		if err := output.Reserve(o.Table); err != nil {
 			return fmt.Errorf("--table: %w", err)
 		}
 	}
@@ -207,9 +208,10 @@ func (o *options) run(ctx context.Context) error {
 	if len(t.rows) > 0 {
 		t.print(signals.Output(ctx, os.Stdout, os.Stderr), o.All)
 	}
-	if file != nil {
-		t.print(file, true)
-		err = cmp.Or(err, file.Close())
+	if o.Table != "" {
+		var text bytes.Buffer
+		t.print(&text, true)
+		err = cmp.Or(err, output.WriteBytes(o.Table, text.Bytes()))
 	}
 	return cmp.Or(err, t.verdict())
 }

@@ -14,6 +14,7 @@ import (
 	"ticketing/model/history"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/report"
 )
 
@@ -41,7 +42,7 @@ func (c *checkCmd) Run(t *tool) error {
 	if c.HTML != "" && len(c.Files) > 1 {
 		return errors.New("--html: only one history can be visualized at a time")
 	}
-	if err := t.checkOutputs(c.Files, output{flag: "--html", name: c.HTML}); err != nil {
+	if err := t.checkOutputs(c.Files, outputFlag{flag: "--html", name: c.HTML}); err != nil {
 		return err
 	}
 
@@ -103,7 +104,7 @@ func (c *checkCmd) checkFile(chk *checker.Checker, name string, in io.Reader, p 
 	if c.HTML == "" || v.Verdict == checker.Invalid {
 		return v, nil
 	}
-	return v, report.WriteFile(c.HTML, func(w io.Writer) error { return chk.Visualize(w, h, v.Result) })
+	return v, output.Write(c.HTML, func(w io.Writer) error { return chk.Visualize(w, h, v.Result) })
 }
 
 func invalid(name string, err error) fileResult {

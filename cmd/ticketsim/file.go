@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/output"
 )
 
 // readFile reads at most limit bytes from the named file. The limit guards against devices such as /dev/zero.
@@ -67,8 +67,8 @@ func walkFiles(root string, visit func(name string, isDir bool) error) error {
 	return walk(root)
 }
 
-// An output is a file that a command is going to write.
-type output struct {
+// An outputFlag names a file that a command is going to write.
+type outputFlag struct {
 	flag  string // such as "--html"
 	name  string // empty if the flag is absent
 	isNew bool   // the file must not exist yet
@@ -77,10 +77,10 @@ type output struct {
 // checkOutputs validates a command's output paths before the command does any work. It returns an error if an output
 // file's directory is missing, or if the file would overwrite an input or another output. The input "-" means stdin.
 // Input files that do not exist are ignored.
-func (t *tool) checkOutputs(inputs []string, outputs ...output) error {
+func (t *tool) checkOutputs(inputs []string, outputs ...outputFlag) error {
 	for i, o := range outputs {
-		if o.name == "" {
-			continue
+		if info, err := os.Stat(o.name); o.name == "" || err == nil && !info.Mode().IsRegular() && !info.IsDir() {
+			continue // A device or pipe has no contents to lose.
 		}
 		for _, in := range inputs {
 			if sameFile(in, o.name) || in == "-" && t.isStdin(o.name) {
@@ -99,13 +99,13 @@ func (t *tool) checkOutputs(inputs []string, outputs ...output) error {
 	return nil
 }
 
-func (o output) check() error {
+func (o outputFlag) check() error {
 	if _, err := os.Stat(filepath.Dir(o.name)); err != nil {
 		return err
 	}
 	switch info, err := os.Stat(o.name); {
 	case o.isNew:
-		return checkNew(o.name)
+		return output.CheckNew(o.name)
 	case err == nil && info.IsDir():
 		return fmt.Errorf("%s is a directory", o.name)
 	case errors.Is(err, fs.ErrNotExist):
@@ -124,36 +124,34 @@ func sameFile(a, b string) bool {
 
 // sameDestination is like sameFile for files that need not exist yet. It ignores case, as some file systems do.
 func sameDestination(a, b string) bool {
-	dirA, baseA := filepath.Split(a)
-	dirB, baseB := filepath.Split(b)
+	dirA, baseA := filepath.Split(followLinks(a))
+	dirB, baseB := filepath.Split(followLinks(b))
 	return sameFile(a, b) || strings.EqualFold(baseA, baseB) && sameFile(dirA+".", dirB+".")
+}
+
+// followLinks returns the name that a chain of symbolic links ends in. That file need not exist.
+func followLinks(name string) string {
+	const linksMax = 40 // as in Linux
+	for range linksMax {
+		target, err := os.Readlink(name)
+		if err != nil {
+			break
+		}
+		if dir, _ := filepath.Split(name); !filepath.IsAbs(target) {
+			target = dir + target
+		}
+		name = target
+	}
+	return name
 }
 
 // isStdin reports whether stdin is redirected from the named file.
 func (t *tool) isStdin(name string) bool {
 	f, ok := t.stdin.(*os.File)
-	return ok && isNamed(f, name)
-}
-
-// isNamed reports whether name refers to the open file f.
-func isNamed(f *os.File, name string) bool {
+	if !ok {
+		return false
+	}
 	open, openErr := f.Stat()
 	named, err := os.Stat(name)
 	return openErr == nil && err == nil && os.SameFile(open, named)
-}
-
-// checkNew returns an error if the named file exists.
-func checkNew(name string) error {
-	if _, err := os.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
-		return errors.Join(err, fmt.Errorf("%s: %w", name, fs.ErrExist))
-	}
-	return nil
-}
-
-// saveNew saves a replay file under the given name. It fails if the file already exists.
-func saveNew(name string, f *replay.File) error {
-	if err := checkNew(name); err != nil {
-		return err
-	}
-	return f.Save(name)
 }

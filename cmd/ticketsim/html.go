@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 
+	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
 )
@@ -17,7 +18,7 @@ func (c *runCmd) writePage(s *sweep.Session, r *runReport) error {
 		return err
 	}
 	page.Timeline.Run.Command = r.Command
-	if err := report.WriteFile(c.HTML, page.Write); err != nil {
+	if err := output.Write(c.HTML, page.Write); err != nil {
 		return fmt.Errorf("cannot write the HTML page: %w", err)
 	}
 	return nil

@@ -20,6 +20,7 @@ import (
 	"ticketing/cmd/internal/live"
 	"ticketing/model"
 	"ticketing/model/history"
+	"ticketing/sim/tool/output"
 )
 
 // liveCmd runs a workload against a real service and checks the recorded history for linearizability.
@@ -53,34 +54,25 @@ func (c *liveCmd) Run(t *tool) error {
 		return err
 	}
 	inputs := []string{c.SecretFile, c.CA}
-	if err := t.checkOutputs(inputs, output{flag: "--out", name: c.Out, isNew: true}); err != nil {
+	if err := t.checkOutputs(inputs, outputFlag{flag: "--out", name: c.Out, isNew: true}); err != nil {
 		return err
 	}
 
-	var out *os.File
 	if c.Out != "" { // fail now rather than after hours of recording
-		if out, err = os.OpenFile(c.Out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644); err != nil {
-			return fmt.Errorf("--out: %w", err)
+		if err := output.Reserve(c.Out); err != nil {
+			return outError(err)
 		}
-		defer out.Close()
 	}
 
 	r, err := c.record(t, o)
 	if r == nil {
-		if out != nil {
-			out.Close() // Windows cannot remove an open file
-			os.Remove(c.Out)
-		}
-		return err
+		return errors.Join(err, outError(output.Remove(c.Out)))
 	}
 
 	r.History.Header = model.Header{DriftPPM: c.DriftPPM, CheckTimeouts: c.CheckTimeouts}
 	var saveErr error
-	if out != nil {
-		if !isNamed(out, c.Out) {
-			saveErr = fmt.Errorf("--out: %s was removed or replaced during the run", c.Out)
-		}
-		saveErr = errors.Join(saveErr, history.WriteText(out, r.History), out.Close())
+	if c.Out != "" {
+		saveErr = outError(output.Write(c.Out, func(w io.Writer) error { return history.WriteText(w, r.History) }))
 	}
 	err = errors.Join(c.check(t, r, err), saveErr)
 	if cause := context.Cause(t.ctx); !errors.Is(err, cause) {

@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -194,9 +193,6 @@ func (l removingListener) Accept() (net.Conn, error) {
 }
 
 func TestLiveRemovedHistory(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("Windows does not remove open files")
-	}
 	t.Setenv("TICKETSIM_SECRET", "")
 	file := filepath.Join(t.TempDir(), "history")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -205,6 +201,8 @@ func TestLiveRemovedHistory(t *testing.T) {
 	defer server.Close()
 
 	s, output := runLive(server, "--callers", "1", "--ops", "2", "--out", file)
-	require.Equal(t, statusUsage, s, output)
-	require.Contains(t, output, "was removed or replaced")
+	require.Equal(t, statusPassed, s, output)
+	saved, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Contains(t, string(saved), "granted")
 }

@@ -22,8 +22,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
 	"runtime/debug"
-	"strings"
 
 	"github.com/alecthomas/kong"
 	"golang.org/x/term"
@@ -106,15 +108,19 @@ func reserveStdout() io.Writer {
 	return &stdout
 }
 
+// builtByGoRun matches the path of an executable that "go run" keeps in a temporary directory or in its build cache.
+var builtByGoRun = regexp.MustCompile(`/(go-build\d+/b\d+/exe|[[:xdigit:]]{64}-d)/[^/]+$`)
+
 // invocation returns the shell command that runs this program from the current directory.
 func invocation() string {
-	if _, err := os.Stat("cmd/ticketsim"); err == nil {
+	_, sourceErr := os.Stat("cmd/ticketsim")
+	if _, goErr := exec.LookPath("go"); sourceErr == nil && goErr == nil {
 		return report.Program
 	}
-	if info, ok := debug.ReadBuildInfo(); ok && strings.Contains(os.Args[0], "go-build") { // "go run" in another module
+	if info, ok := debug.ReadBuildInfo(); ok && builtByGoRun.MatchString(filepath.ToSlash(os.Args[0])) {
 		return "go run " + info.Path
 	}
-	return os.Args[0]
+	return report.ShellCommand("", os.Args[0])
 }
 
 // run executes a command line and returns its exit status. It prints the reason for a nonzero status to stderr.

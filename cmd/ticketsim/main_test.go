@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"strings"
 	"testing"
 
@@ -32,4 +33,19 @@ func TestLostResults(t *testing.T) {
 	var stderr strings.Builder
 	require.Equal(t, statusUsage, testTool(fullDisk{}, &stderr).run([]string{"run", "1", "--scenario=first-call"}))
 	require.Equal(t, "ticketsim: cannot write the results: disk full\n", stderr.String())
+}
+
+func TestInvocation(t *testing.T) {
+	t.Chdir(t.TempDir())
+	defer func(args []string) { os.Args = args }(os.Args)
+	for program, want := range map[string]string{
+		"/my tools/ticketsim":                                    "'/my tools/ticketsim'",
+		"a=b/ticketsim":                                          "'a=b/ticketsim'",
+		"/opt/go-build/ticketsim":                                "/opt/go-build/ticketsim",
+		"/tmp/go-build12/b001/exe/ticketsim":                     "go run ticketing/cmd/ticketsim",
+		"/cache/ab/" + strings.Repeat("ab", 32) + "-d/ticketsim": "go run ticketing/cmd/ticketsim",
+	} {
+		os.Args = []string{program}
+		require.Equal(t, want, strings.TrimSuffix(invocation(), ".test"))
+	}
 }

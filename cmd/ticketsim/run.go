@@ -17,6 +17,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/report/timeline"
@@ -81,9 +82,9 @@ func (c *runCmd) Run(t *tool) error {
 // runOne runs a single seed or replay file, fills in r and prints it.
 func (c *runCmd) runOne(t *tool, r *runReport) error {
 	if err := t.checkOutputs(append(strings.Fields(c.Driver), c.Target, string(c.Client)),
-		output{flag: "--record", name: c.Record, isNew: true},
-		output{flag: "--history", name: c.History},
-		output{flag: "--html", name: c.HTML},
+		outputFlag{flag: "--record", name: c.Record, isNew: true},
+		outputFlag{flag: "--history", name: c.History},
+		outputFlag{flag: "--html", name: c.HTML},
 	); err != nil {
 		return err
 	}
@@ -110,7 +111,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	}
 
 	if c.Record != "" {
-		err = errors.Join(err, r.record(s, c.Record))
+		err = errors.Join(err, r.record(s, c.Record, false))
 		if r.Replayed.File.Seeded {
 			fmt.Fprintln(t.stderr, "ticketsim: --record:", report.SeedOnlyText(r.Replayed.File))
 		}
@@ -167,7 +168,7 @@ func (c *runCmd) writeHistory(h *model.History) error {
 	if c.History == "" {
 		return nil
 	}
-	if err := report.WriteFile(c.History, func(w io.Writer) error { return history.WriteText(w, h) }); err != nil {
+	if err := output.Write(c.History, func(w io.Writer) error { return history.WriteText(w, h) }); err != nil {
 		return fmt.Errorf("--history: %w", err)
 	}
 	return nil

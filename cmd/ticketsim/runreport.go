@@ -14,6 +14,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/report/timeline"
@@ -66,9 +67,12 @@ func bisectError(r *runReport, err error) error {
 	return exitWith(statusSkip, "%s", reason)
 }
 
-// record saves the run as a new replay file.
-func (r *runReport) record(s *sweep.Session, file string) error {
+// record saves the run as a replay file, which must be new unless replace is set.
+func (r *runReport) record(s *sweep.Session, file string, replace bool) error {
 	r.Replayed.File.Locate(s)
+	if err := output.CheckNew(file); err != nil && !replace {
+		return fmt.Errorf("cannot save the replay file: %w", err)
+	}
 	if err := s.Err(); err != nil {
 		return err
 	}
@@ -78,10 +82,12 @@ func (r *runReport) record(s *sweep.Session, file string) error {
 	} else if r.Replayed.File.Comment == "" && r.timeline.Run.Excerpt == nil {
 		r.Replayed.File.Comment = r.timeline.Text()
 	}
-	if err := saveNew(file, r.Replayed.File); err != nil {
+	if err := r.Replayed.File.Save(file); err != nil {
 		return fmt.Errorf("cannot save the replay file: %w", err)
 	}
-	r.Command = report.ReplayCommand(file, r.Result.Spec, report.KnownFlag(r.Result.Known)...)
+	if !output.IsStream(file) {
+		r.Command = report.ReplayCommand(file, r.Result.Spec, report.KnownFlag(r.Result.Known)...)
+	}
 	return nil
 }
 

@@ -100,7 +100,7 @@ func (c *sweepCmd) Run(t *tool) error {
 	return err
 }
 
-// outError attributes an error from the store to --out, unless one of the store's runs reached a limit.
+// outError attributes a non-nil error to --out, unless it is a limit that a run reached.
 func outError(err error) error {
 	if err == nil || host.Reached(err) {
 		return err

@@ -36,6 +36,7 @@ import (
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
@@ -334,7 +335,7 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 	}
 	page.Timeline.Run.Command = command
 	name := filepath.Join(t.ArtifactDir(), "run.html")
-	if err := report.WriteFile(name, page.Write); err != nil {
+	if err := output.Write(name, page.Write); err != nil {
 		t.Errorf("writing the page: %v", err)
 	}
 

@@ -28,6 +28,7 @@ import (
 	"path"
 
 	"ticketing/cmd/internal/signals"
+	"ticketing/sim/tool/output"
 )
 
 const (
@@ -97,7 +98,7 @@ func run(ctx context.Context, check bool) (problems []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		return nil, errors.Join(os.WriteFile(pageFile, page, 0o666), os.WriteFile(chartFile, chart, 0o666))
+		return nil, errors.Join(output.WriteBytes(pageFile, page), output.WriteBytes(chartFile, chart))
 	}
 	old, err := os.ReadFile(pageFile)
 	if changes := compare(old, page); err == nil && changes != "" {

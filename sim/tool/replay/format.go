@@ -10,14 +10,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/google/renameio/v2/maybe"
-
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
+	"ticketing/sim/tool/output"
 )
 
 // maxSize is the maximum file size in bytes that [Parse] and [Load] accept. It is large enough for [choice.MaxDraws]
@@ -43,8 +42,8 @@ func Load(name string) (*File, error) {
 	return f, nil
 }
 
-// Save creates or replaces the named file. The replacement is atomic, except on Windows.
-func (f *File) Save(name string) error { return maybe.WriteFile(name, f.Text(), 0o666) }
+// Save writes f to the named file; see [output.Write].
+func (f *File) Save(name string) error { return output.WriteBytes(name, f.Text()) }
 
 // Parse parses the text of a replay file, whose lines may end in LF or CRLF. Syntax errors include the line number.
 func Parse(text []byte) (*File, error) {

@@ -21,15 +21,17 @@ var Program = "go run ./cmd/ticketsim"
 // Command returns a POSIX shell command that runs ticketsim with args.
 func Command(args ...string) string { return ShellCommand(Program, args...) }
 
-// ShellCommand appends args to line, quoting them as needed for a POSIX shell.
+// ShellCommand appends args to line, quoting them as needed for a POSIX shell. If line is empty, args[0] is the
+// program.
 func ShellCommand(line string, args ...string) string {
 	for _, a := range args {
-		if a == "" || strings.Trim(a, shellSafe) != "" {
+		mayAssign := line == "" && strings.Contains(a, "=")
+		if a == "" || mayAssign || strings.Trim(a, shellSafe) != "" {
 			a = "'" + strings.ReplaceAll(a, "'", `'\''`) + "'"
 		}
 		line += " " + a
 	}
-	return line
+	return strings.TrimPrefix(line, " ")
 }
 
 // SeedCommand returns the command that runs a seed, with any extra flags appended. It reproduces a result only with the
@@ -59,6 +61,9 @@ func ResultCommand(r *sim.Result) string {
 // recorded with. The command names the client explicitly because, for security, ticketsim runs a package or driver only
 // if it appears on the command line.
 func ReplayCommand(file string, s sim.Spec, flags ...string) string {
+	if _, err := sweep.ParseNumber(file); err == nil || strings.HasPrefix(file, "-") { // It looks like a seed or a flag.
+		file = "./" + file
+	}
 	return runCommand(file, s.OnlyClient(), flags...)
 }
 

@@ -12,16 +12,13 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
 
-	"github.com/google/renameio/v2/maybe"
-
+	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -107,35 +104,26 @@ const (
 // Save writes the report in all formats to the directory dir, which must exist.
 func (r *Report) Save(dir string) error {
 	return cmp.Or(
-		WriteFile(filepath.Join(dir, JSONFile), r.WriteJSON), // Written first: Remove uses it to recognize a report.
-		WriteFile(filepath.Join(dir, SummaryFile), r.WriteSummary),
-		WriteFile(filepath.Join(dir, JUnitFile), r.WriteJUnit),
-		WriteFile(filepath.Join(dir, HTMLFile), r.WriteHTML))
+		output.Write(filepath.Join(dir, JSONFile), r.WriteJSON), // Written first: Remove uses it to recognize a report.
+		output.Write(filepath.Join(dir, SummaryFile), r.WriteSummary),
+		output.Write(filepath.Join(dir, JUnitFile), r.WriteJUnit),
+		output.Write(filepath.Join(dir, HTMLFile), r.WriteHTML))
 }
 
 // Remove deletes the files that [Report.Save] wrote to dir, so that a stale report is not mistaken for a current one.
 // If dir contains no report, Remove does nothing, to avoid deleting an unrelated file with a name like summary.md.
 func Remove(dir string) error {
-	if text, _ := os.ReadFile(filepath.Join(dir, JSONFile)); !bytes.Contains(text, []byte(`"sweeps":`)) {
+	marker := filepath.Join(dir, JSONFile)
+	if output.IsStream(marker) { // Reading it could block.
+		return nil
+	}
+	if text, _ := os.ReadFile(marker); !bytes.Contains(text, []byte(`"sweeps":`)) {
 		return nil
 	}
 	for _, name := range []string{SummaryFile, JUnitFile, HTMLFile, JSONFile} {
-		if err := os.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := output.Remove(filepath.Join(dir, name)); err != nil {
 			return fmt.Errorf("cannot remove the earlier report: %w", err)
 		}
-	}
-	return nil
-}
-
-// WriteFile creates or replaces the named file with the output of render. If render fails, the file is left alone.
-// The replacement is atomic, except on Windows.
-func WriteFile(name string, render func(io.Writer) error) error {
-	var b bytes.Buffer
-	if err := render(&b); err != nil {
-		return err
-	}
-	if err := maybe.WriteFile(name, b.Bytes(), 0o666); err != nil {
-		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }

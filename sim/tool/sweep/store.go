@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/gofrs/flock"
-	"github.com/google/renameio/v2/maybe"
 
 	"ticketing/sim/adapter"
+	"ticketing/sim/tool/output"
 )
 
 const (
@@ -67,7 +67,7 @@ func (s *Store) open() error {
 	if err := s.lockDir(); err != nil {
 		return err
 	}
-	// Remove what a killed sweep left behind. Package renameio names a temporary file ".NAME" followed by a number.
+	// Remove what a killed sweep left behind. Package output names a temporary file ".NAME" followed by a number.
 	for _, pattern := range []string{".*" + replayExt + "[0-9]*", resultsDir + "/.*.json[0-9]*"} {
 		names, _ := fs.Glob(os.DirFS(r.Dir), pattern) // The pattern is valid.
 		for _, name := range names {
@@ -112,7 +112,7 @@ func (s *Store) lockDir() error {
 	}
 	host, _ := os.Hostname()
 	holder := fmt.Appendf(nil, "process %d on %s, since %s", os.Getpid(), host, time.Now().Format(time.DateTime))
-	return maybe.WriteFile(note, holder, 0o666)
+	return output.WriteBytes(note, holder)
 }
 
 // addFile saves the sweep under the next number and removes the oldest result files.
@@ -167,7 +167,7 @@ func (s *Store) Save() error {
 		return err
 	}
 	name := resultPath(s.result.Dir, s.number)
-	return s.whileLocked(func() error { return maybe.WriteFile(name, append(text, '\n'), 0o666) })
+	return s.whileLocked(func() error { return output.WriteBytes(name, append(text, '\n')) })
 }
 
 // whileLocked calls write, unless the directory was removed, in which case another sweep may now own its name.
