@@ -24,6 +24,7 @@ type scripted struct {
 	err     error
 	ticks   int
 	closed  bool
+	callers int
 }
 
 func (s *scripted) Start(trace.Time, *adapter.Setup) error { return nil }
@@ -58,7 +59,7 @@ func (s *scripted) run() (*cluster.Cluster, map[trace.Kind]int) {
 		Traits: func(any) trace.Traits { return trace.Traits{} },
 	}
 	calm, _ := scenario.Find("calm")
-	p := calm.Draw(&choice.Replay{}, a, spec.Spec{})
+	p := calm.Draw(&choice.Replay{}, a, spec.Spec{Callers: s.callers})
 	p.Ops, p.Rounds = 0, 1 // otherwise the minimal draws would end the workload at once
 	c := cluster.New(a)
 	events := map[trace.Kind]int{}
@@ -102,6 +103,12 @@ func TestClientThatCannotContinue(t *testing.T) {
 		require.ErrorContains(t, c.Failures()[0], want)
 		require.Equal(t, c.Steps(), c.Failures()[0].Step)
 	}
+}
+
+func TestClientMayDialForEachCaller(t *testing.T) {
+	c, events := (&scripted{ticks: 1, effects: dials(1000, "n0:1"), callers: 1000}).run()
+	require.False(t, c.Halted(), c.Failures())
+	require.Equal(t, 1000, events[trace.ConnOpened])
 }
 
 func TestFloodEndsTheRun(t *testing.T) {

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 
 	"ticketing/model/fault"
@@ -14,8 +13,9 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// connsMax is the maximum number of connections per client, including those still dialing or closing.
-const connsMax = 256
+// connsMax returns the maximum number of connections per client, including those still dialing or closing. The limit
+// detects a client that piles up dials, so it leaves room for one that dials for each call.
+func (p *Params) connsMax() int { return max(256, 4*p.Callers) }
 
 // A clientConn is the client's end of a connection. It exists from the dial until the client is told that the
 // connection has ended. By convention, k is a clientConn and c is its client's index.
@@ -112,21 +112,21 @@ func (cs *clients) addConn(c int, id trace.ConnID) *clientConn {
 		breach("the client dials with a connection ID that is 0 or in use")
 	}
 
-	k := cs.all[c].freeConn()
+	k := cs.all[c].freeConn(cs.p.connsMax())
 	k.clear()
 	k.id = id
 	return k
 }
 
 // freeConn returns the first free entry in cl.conns, growing the slice if necessary. The caller must clear the entry.
-func (cl *client) freeConn() *clientConn {
+func (cl *client) freeConn(connsMax int) *clientConn {
 	for i := range cl.conns {
 		if cl.conns[i].isFree() {
 			return &cl.conns[i]
 		}
 	}
 	if len(cl.conns) == connsMax {
-		breach(fmt.Sprintf("the client has more than %d connections", connsMax))
+		abandon(adapter.PropertyInterface, "too many connections", "the client has more than %d connections", connsMax)
 	}
 	// Reslice instead of appending, to reuse any buffers an earlier run left in the spare capacity.
 	cl.conns = slices.Grow(cl.conns, 1)[:len(cl.conns)+1]

@@ -46,6 +46,7 @@ type Runner struct {
 
 	// These hooks are set only inside a worker process.
 	watch  func(inClient bool) // called whenever control enters or leaves the client
+	onRun  func(ops int)       // called at the start of every run, with Spec.Ops
 	onStep func(stepStart)     // called at the start of every step
 }
 
@@ -167,6 +168,9 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result) {
 		}
 	}()
 
+	if r.onRun != nil {
+		r.onRun(c.Ops)
+	}
 	r.local.Watch = r.watch
 	r.local.OnStep = func(step int64, at trace.Time) {
 		current = stepStart{step, at}

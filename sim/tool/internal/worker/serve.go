@@ -18,11 +18,12 @@ import (
 // A server executes jobs inside a worker process.
 type server struct {
 	*sender
-	primary  *Runner // runs the simulations
-	verifier *Runner // separate client instances that a Batch can use for reruns
-	jobs     chan job
-	watchdog watchdog
-	traced   bool // notify the parent immediately when control enters or leaves the client
+	primary   *Runner // runs the simulations
+	verifier  *Runner // separate client instances that a Batch can use for reruns
+	jobs      chan job
+	watchdog  watchdog
+	heapLimit uint64 // the limit that the garbage collector was last given
+	traced    bool   // notify the parent immediately when control enters or leaves the client
 }
 
 // ServeIfWorker returns immediately unless this is a worker process. In a worker process, it reads jobs from stdin,
@@ -41,15 +42,15 @@ func ServeIfWorker(a *adapter.Adapter, stepCPU time.Duration) {
 	// it. The watchdog goroutine still gets to run, because the runtime preempts even infinite loops.
 	runtime.GOMAXPROCS(1)
 	debug.SetMaxStack(stackMax)
-	debug.SetMemoryLimit(heapMax / 8 * 7) // Keep uncollected garbage from pushing the heap past heapMax.
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // The live heap is small, so the default collects too often.
 	}
 
 	s := &server{sender: newSender(os.Stdout), primary: NewRunner(a), verifier: NewRunner(a), jobs: make(chan job)}
 	s.watchdog.stepCPU = stepCPU
-	s.primary.watch = s.reportCrossing
-	s.verifier.watch = s.reportCrossing
+	s.primary.watch, s.primary.onRun = s.reportCrossing, s.fitHeap
+	s.verifier.watch, s.verifier.onRun = s.reportCrossing, s.fitHeap
+	s.fitHeap(0)
 
 	go readJobs(s.jobs)
 	s.watchdog.start()
@@ -85,6 +86,18 @@ func (s *server) reportCrossing(entering bool) {
 		s.watchdog.begin(inClient)
 	} else {
 		s.watchdog.begin(inSimulator)
+	}
+}
+
+// opBytesMax is a run's heap allowance for each operation that Spec.Ops asks for.
+const opBytesMax = 1 << 10
+
+// fitHeap makes room for the history of a long run, which would otherwise look like a leak in the client.
+func (s *server) fitHeap(ops int) {
+	limit := s.watchdog.allowExtraHeap(opBytesMax * uint64(ops))
+	if limit != s.heapLimit { // The call below stops the world, so do not make it for every run.
+		s.heapLimit = limit
+		debug.SetMemoryLimit(int64(limit / 8 * 7)) // Keep uncollected garbage from pushing the heap past the limit.
 	}
 }
 

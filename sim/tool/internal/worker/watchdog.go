@@ -66,9 +66,11 @@ func (w *watchdog) begin(a activity) {
 	w.current.Store(w.serial*uint64(numActivities) + uint64(a))
 }
 
-// allowExtraHeap lets the heap exceed heapMax by the given number of bytes. It never lowers the allowance.
-func (w *watchdog) allowExtraHeap(bytes uint64) {
+// allowExtraHeap lets the heap exceed heapMax by the given number of bytes, and returns the resulting limit. It never
+// lowers the allowance.
+func (w *watchdog) allowExtraHeap(bytes uint64) (limit uint64) {
 	w.extraHeap.Store(max(w.extraHeap.Load(), bytes))
+	return heapMax + w.extraHeap.Load()
 }
 
 // enforceLimits terminates the process if an activity uses too much time or memory. It never returns.
