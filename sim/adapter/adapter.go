@@ -17,7 +17,8 @@ import (
 // must be deterministic.
 //
 // An error from Start or Step ends the run. A [*trace.Failure] reports a client failure, such as a panic or a hang; any
-// other error means the client could not be tested. A panic in any method also counts as a client failure.
+// other error means the client could not be tested. A panic in any method also counts as a client failure. If the
+// machine has run out of a resource, return the system's error or a host.Limit, so that the client is not blamed.
 //
 // A Client that holds resources other than memory also implements io.Closer.
 type Client interface {

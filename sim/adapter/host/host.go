@@ -46,7 +46,8 @@ var signs = []struct {
 	{FileSize, []syscall.Errno{syscall.EFBIG}, "file too large|file size limit"},
 	{Disk, []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT}, "no space left|disk quota"},
 	{Memory, []syscall.Errno{syscall.ENOMEM},
-		`out of memory|\bOOM\b|insufficient memory|(cannot|could not|failed to) (allocate|reserve|map segment)`},
+		"out of memory|(cannot allocate|insufficient) memory|fatal (process )?OOM|could not (allocate|reserve)|" +
+			"failed to (reserve|map segment)"},
 	{Killed, nil, "signal: killed|killed signal"},
 }
 

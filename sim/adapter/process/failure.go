@@ -51,19 +51,25 @@ func (c *client) startError(err error) error {
 	if errors.Is(err, child.ErrExited) {
 		err = host.ExplainOutput(err, strings.Join(c.log.Summary(), "\n"))
 	}
-	if _, ok := errors.AsType[*child.FullError](err); ok {
-		err = fmt.Errorf("%w: %v", errFull, err)
+	if e, ok := errors.AsType[*child.FullError](err); ok {
+		err = fmt.Errorf("%w: %v", limitOf(e), err)
 	}
 	return fmt.Errorf("the driver failed to start: %w", c.log.quoteIn(withRemedy(err)))
 }
 
-const errFull host.Limit = "the simulator's limit is reached"
+// limitOf returns the limit that e has reached.
+func limitOf(e *child.FullError) host.Limit {
+	if e.What == "descriptors" {
+		return host.Descriptors
+	}
+	return "the simulator's limit is reached"
+}
 
-// perCallMax is how many threads or sockets a client may need for each concurrent call: one for each node, and one
-// more to spare.
+// perCallMax is how many threads, sockets or descriptors a client may need for each concurrent call: one for each
+// node, and one to spare.
 const perCallMax = trace.MaxNodes + 1
 
-// fullError decides why a driver has used up the simulator's threads or sockets. If its calls cannot explain that many,
+// fullError decides why a driver has used up its threads, sockets or descriptors. If its calls cannot explain that many,
 // it leaks them.
 func (c *client) fullError(e *child.FullError) error {
 	calls := c.calls.openMax
@@ -71,7 +77,7 @@ func (c *client) fullError(e *child.FullError) error {
 	if calls*perCallMax < e.Max {
 		return c.log.failure(adapter.PropertyLeak, e.What, text)
 	}
-	return fmt.Errorf("%w: %s; lower --callers", errFull, text)
+	return fmt.Errorf("%w: %s; use --callers below that", limitOf(e), text)
 }
 
 // stepError translates an error that occurred after the driver became ready. It returns a [*trace.Failure] if the

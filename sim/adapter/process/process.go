@@ -9,6 +9,8 @@
 // If a driver fails to start or violates the line protocol, testing stops with an error that suggests a fix. If it
 // crashes, loops forever or prints too much after becoming ready, the run reports a client failure. Either report
 // quotes the tail of the driver's log, which holds all non-protocol output.
+//
+// If the host refuses the driver a resource, the run ends with a host.Limit before the driver can see the refusal.
 package process
 
 import (

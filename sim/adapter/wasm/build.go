@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -142,15 +143,19 @@ func runGo(ctx context.Context, pkg string, args ...string) ([]byte, error) {
 	return run("GOCACHE=" + dir)
 }
 
-// goError replaces the exit status of the go command with its stderr, or with the limit of the host that stopped it.
+// diagnostic matches a compiler's message about the source code, which may quote any text.
+var diagnostic = regexp.MustCompile(`\.go:\d+:\d+: `)
+
+// goError replaces the exit status of the go command with its stderr, and names any limit of the host that stopped it.
 func goError(err error) error {
 	exit, ok := errors.AsType[*exec.ExitError](err)
 	if !ok {
 		return host.Explain(err)
 	}
 	text := cmp.Or(string(bytes.TrimSpace(exit.Stderr)), err.Error())
-	if limit := host.ExplainOutput(errors.New("the go command failed"), text); host.Reached(limit) {
-		return limit // The text may be a long stack dump.
+	short := fmt.Errorf("the go command printed %.160q", text) // The rest may be a long stack dump.
+	if limit := host.ExplainOutput(short, text); host.Reached(limit) && !diagnostic.MatchString(text) {
+		return limit
 	}
 	return errors.New(text)
 }

@@ -16,9 +16,10 @@ var (
 	ErrBlocked     = errors.New("the process is blocked in a call that is not simulated")
 )
 
-// A FullError means that a process wants more threads or sockets than the preload library supports.
+// A FullError means that a process wants more threads or sockets than the preload library supports, or more
+// descriptors than the host allows. The caller must decide whether that is a leak.
 type FullError struct {
-	What string // "threads" or "sockets"
+	What string // "threads", "sockets" or "descriptors"
 	Max  int
 }
 

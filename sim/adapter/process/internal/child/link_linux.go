@@ -57,9 +57,8 @@ func (l *link) start(config *Config) (err error) {
 	if len(config.Argv) == 0 {
 		return errors.New("the command is empty")
 	}
-	var limit unix.Rlimit
-	if unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) == nil && limit.Max < descriptorsMin {
-		return fmt.Errorf("%w: a driver needs %d, and the limit is %d", host.Descriptors, descriptorsMin, limit.Max)
+	if limit := limitOf(unix.RLIMIT_NOFILE).Max; limit < descriptorsMin {
+		return fmt.Errorf("%w: a driver needs %d, and the limit is %d", host.Descriptors, descriptorsMin, limit)
 	}
 	var theirs [channels]*os.File
 	for i := range theirs {
@@ -83,6 +82,13 @@ func (l *link) start(config *Config) (err error) {
 	unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // see reap
 	withFixedAddresses(func() { l.stop, err = launch(l.cmd) })
 	return err
+}
+
+// limitOf returns this process's limit on a resource, which its children inherit.
+func limitOf(resource int) unix.Rlimit {
+	limit := unix.Rlimit{Cur: unix.RLIM_INFINITY, Max: unix.RLIM_INFINITY}
+	unix.Getrlimit(resource, &limit)
+	return limit
 }
 
 // withFixedAddresses runs the given function with address space randomization disabled for any process it starts.
@@ -197,10 +203,11 @@ func exitError(state *os.ProcessState) *Error {
 	}
 
 	e := &Error{Kind: ErrExited, Detail: state.String()}
-	switch signal {
-	case unix.SIGXFSZ:
+	cpuSeconds := uint64((state.UserTime() + state.SystemTime()).Round(time.Second).Seconds())
+	switch {
+	case signal == unix.SIGXFSZ && limitOf(unix.RLIMIT_FSIZE).Cur != unix.RLIM_INFINITY:
 		e.Kind = host.FileSize
-	case unix.SIGXCPU:
+	case (signal == unix.SIGXCPU || signal == unix.SIGKILL) && cpuSeconds >= limitOf(unix.RLIMIT_CPU).Cur:
 		e.Kind = host.CPUTime
 	default:
 		e.signaled = unix.SignalName(signal) != "" && !slices.Contains(faultSignals, signal)

@@ -18,7 +18,7 @@ const (
 	startCPUMax = 10 * time.Second
 	stepCPUMax  = 2 * time.Second
 	messagesMax = 20_000 // thread switches and socket calls
-	effectsMax  = 1000
+	effectsMax  = 2000   // enough to close, dial and write to every socket
 )
 
 var nextThread = choice.Label{Stream: choice.Schedule, Name: "process.thread"}

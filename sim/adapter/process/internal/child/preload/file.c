@@ -129,6 +129,11 @@ HOOK int __xstat(int version, const char *path, struct stat *st) { return stat(p
 
 HOOK int __xstat64(int version, const char *path, struct stat64 *st) { return stat64(path, st); }
 
+HOOK ssize_t pwrite(int fd, const void *data, size_t size, off_t offset) {
+    return host_check_write(REAL(pwrite)(fd, data, size, offset));
+}
+
+ALIAS(pwrite64, pwrite);
 ALIAS(openat64, openat);
 ALIAS(open64, open);
 ALIAS(__open64_2, __open_2);

@@ -79,7 +79,7 @@ enum kind {
     BLOCK,     // the thread that reads stdin is about to block in a send on conn
     USED,      // the program opened or examined a file; data is its path
     EXHAUSTED, // the machine is out of a resource; value is an errno, and data says what it was needed for
-    FULL,      // the program has as many threads or sockets as the library supports; value is how many, data which
+    FULL,      // the program cannot have more threads, sockets or descriptors; value is how many, data which
 
     // From the host. All except ANSWER are events and carry the current time in value.
     ANSWER,   // reply to CHOOSE or SEND; span is how long to preempt the requesting thread
@@ -102,6 +102,7 @@ _Noreturn void die(const char *why);
 void host_tell(enum kind kind, uint32_t conn, int64_t value, const void *data, size_t size);
 _Noreturn void host_give_up(enum kind kind, int64_t value, const char *what);
 void host_check_memory(void);
+ssize_t host_check_write(ssize_t result);
 int64_t host_answer(void);
 void host_preempt(void);
 void host_note_read(int fd);
