@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"os"
 	"os/exec"
@@ -55,6 +56,12 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 		for kept := [][]byte{}; ; {
 			kept = append(kept, bytes.Repeat([]byte{1}, 1<<20))
 		}
+	case "starved":
+		limitAddressSpace()
+		kept = make([]byte, 512<<20)
+	case "huge":
+		limitAddressSpace()
+		kept = make([]byte, math.MaxInt32)
 	case "panic":
 		return core.Step(now, nil)
 	case "exit":
@@ -89,6 +96,18 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 }
 
 var stepsTaken atomic.Int64
+
+// kept makes an allocation escape to the heap.
+var kept []byte
+
+// limitAddressSpace lets this process map only another 256 MiB. It needs Linux.
+func limitAddressSpace() {
+	var pages int64
+	sizes, _ := os.ReadFile("/proc/self/statm")
+	_, _ = fmt.Sscan(string(sizes), &pages)
+	limit := pages*int64(os.Getpagesize()) + 256<<20
+	_ = exec.Command("prlimit", fmt.Sprint("--as=", limit), fmt.Sprint("--pid=", os.Getpid())).Run()
+}
 
 // killAfterManySteps ends the process as an operating system does that has run out of memory.
 func killAfterManySteps() {

@@ -58,23 +58,33 @@ func TestSearchEndsAlthoughAnotherSearcherIsBlocked(t *testing.T) {
 }
 
 // refuseMemory ends the process as the Go runtime does when the operating system refuses it memory.
-func refuseMemory() {
-	fmt.Fprintln(os.Stderr, "fatal error: runtime: out of memory")
+func refuseMemory(bytes int64) {
+	fmt.Fprintf(os.Stderr, "runtime: out of memory: cannot allocate %d-byte block (1 in use)\n", bytes)
+	fmt.Fprintln(os.Stderr, "fatal error: out of memory")
 	os.Exit(2)
 }
 
 func TestLackOfMemoryOutsideClientIsALimit(t *testing.T) {
 	a := *core.Default
 	a.Traits = func(any) trace.Traits { // The simulator calls this outside the steps of the client.
-		refuseMemory()
+		refuseMemory(2 << 30)
 		return trace.Traits{}
 	}
 	require.Equal(t, explore.Report{Limit: explore.LimitMemory}, exploreIsolated(t, &a, explore.Options{Workers: 2}))
 }
 
-func TestLackOfMemoryInClientIsACrash(t *testing.T) {
+func TestSmallAllocationThatFailsInClientIsALimit(t *testing.T) {
+	modest := func(demux.Core, demux.Time, *demux.Input) []demux.Effect {
+		refuseMemory(4 << 20)
+		return nil
+	}
+	report := exploreIsolated(t, core.New(demuxtest.New(modest)), explore.Options{Workers: 1})
+	require.Equal(t, explore.Report{Limit: explore.LimitMemory}, report)
+}
+
+func TestHugeAllocationInClientIsACrash(t *testing.T) {
 	greedy := func(demux.Core, demux.Time, *demux.Input) []demux.Effect {
-		refuseMemory()
+		refuseMemory(2 << 30)
 		return nil
 	}
 	v := exploreIsolated(t, core.New(demuxtest.New(greedy)), explore.Options{Workers: 1}).Violation
