@@ -22,6 +22,8 @@ type lockClient interface {
 	acquire(ctx context.Context, key string, wait, lease time.Duration) (model.Outcome, *grant, error)
 	// openCalls returns the number of calls still in progress.
 	openCalls() int
+	// stopFaults stops injecting faults. It also resets all connections, because half-open ones would never recover.
+	stopFaults()
 	// close ends any calls in progress. It is idempotent and safe for concurrent use.
 	close()
 }
@@ -33,8 +35,9 @@ type grant struct {
 }
 
 type ownClient struct {
-	client *client.Client
-	open   atomic.Int32
+	client  *client.Client
+	network *clienttest.Network // nil without Options.Proxy
+	open    atomic.Int32
 }
 
 func (c *ownClient) acquire(
@@ -55,6 +58,13 @@ func (c *ownClient) acquire(
 }
 
 func (c *ownClient) openCalls() int { return int(c.open.Load()) }
+
+func (c *ownClient) stopFaults() {
+	if c.network != nil {
+		c.network.SetFaults(clienttest.Faults{})
+		c.network.Reset()
+	}
+}
 
 func (c *ownClient) close() {
 	c.client.Close(context.Background()) // Ignore the error: unreleased grants expire on their own.
@@ -83,7 +93,7 @@ func closeAll(clients []lockClient) {
 // newClient starts client number i, which determines the seed for its network faults.
 func newClient(o *Options, i int) (lockClient, error) {
 	if !o.Proxy {
-		return newOwnClient(o.Client)
+		return newOwnClient(o.Client, nil)
 	}
 	faults := proxyFaults
 	faults.Seed = o.Seed*clientCount + uint64(i)
@@ -91,13 +101,13 @@ func newClient(o *Options, i int) (lockClient, error) {
 	if options.Dial == nil {
 		options.Dial = clienttest.DialTCP
 	}
-	network := newFaultyNetwork(options.Dial, faults)
-	options.Dial = network.dial
-	own, err := newOwnClient(options)
-	return proxiedClient{own, network}, err
+	network := clienttest.NewNetwork(options.Dial)
+	network.SetFaults(faults)
+	options.Dial = network.Dial
+	return newOwnClient(options, network)
 }
 
-func newOwnClient(o client.Options) (lockClient, error) {
+func newOwnClient(o client.Options, network *clienttest.Network) (lockClient, error) {
 	own, err := client.New(o)
-	return &ownClient{client: own}, err
+	return &ownClient{client: own, network: network}, err
 }
