@@ -58,11 +58,6 @@ func (n effortFlag) Validate() error {
 // Run implements "ticketsim run".
 func (c *runCmd) Run(t *tool) error {
 	c.Shrink = c.Shrink || c.ShrinkEffort > 0
-	if err := reserveThreads(1); err != nil && c.Bisect {
-		return bisectError(&runReport{}, err)
-	} else if err != nil {
-		return err
-	}
 	if info, err := os.Stat(c.Target); err == nil && info.IsDir() {
 		supported := specFlags{clientFlags: c.clientFlags, Known: c.Known}
 		if !reflect.DeepEqual(*c, runCmd{Target: c.Target, JSON: c.JSON, specFlags: supported}) {
@@ -89,6 +84,9 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 		return err
 	}
 
+	if err := reserveThreads(1); err != nil {
+		return err
+	}
 	s, err := c.decide(t, r)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 // runDirectory replays every replay file under the target directory and prints one line for each.
 func (c *runCmd) runDirectory(t *tool) error {
 	known, err := loadKnown(c.Known)
-	if err != nil {
+	if err = cmp.Or(err, reserveThreads(1)); err != nil {
 		return err
 	}
 	var files []string

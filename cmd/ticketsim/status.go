@@ -29,8 +29,8 @@ var severity = []status{
 	statusViolation, statusInternal, statusUsage, statusInterrupt, statusTerminated, statusUnknown, statusPassed,
 }
 
-// A statusError is an error with an exit status. A limit of the host maps to statusUnknown, and all
-// other errors to statusUsage.
+// A statusError is an error with an exit status. A limit of the host maps to statusUnknown, and all other errors to
+// statusUsage.
 type statusError struct {
 	status status
 	reason string

@@ -69,8 +69,8 @@ func limitOf(e *child.FullError) host.Limit {
 // node, and one to spare.
 const perCallMax = trace.MaxNodes + 1
 
-// fullError decides why a driver has used up its threads, sockets or descriptors. If its calls cannot explain that many,
-// it leaks them.
+// fullError decides why a driver has used up its threads, sockets or descriptors. If its calls cannot explain that
+// many, it leaks them.
 func (c *client) fullError(e *child.FullError) error {
 	calls := c.calls.openMax
 	text := fmt.Sprintf("%v, and has had at most %d concurrent calls", e, calls)

@@ -61,8 +61,8 @@ func sweepInto(t *testing.T, dir string, a *adapter.Adapter) (*sweep.Result, err
 	return r, err
 }
 
-// A sweep runs seeds, repeats them, shrinks findings and replays files. Whichever of those runs meets a limit, the sweep
-// stops, and once it is continued, it leaves the same results and files as if nothing had happened.
+// A sweep runs seeds, repeats them, shrinks findings and replays files. Whichever of those runs meets a limit, the
+// sweep stops, and once it is continued, it leaves the same results and files as if nothing had happened.
 func TestLimitInAnyRunLeavesNoTrace(t *testing.T) {
 	buggy := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
 	for name, client := range map[string]*adapter.Adapter{"correct": core.Default, "buggy": buggy} {

@@ -97,7 +97,8 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 		case c.isHostOutOfMemory():
 			return outcome{}, fmt.Errorf("%w: a worker process failed with %q", host.Memory, c.reason)
 		case !ready:
-			return outcome{}, host.ExplainOutput(fmt.Errorf("%w to start: %v: %.200q", ErrProcess, state, output), output)
+			err := fmt.Errorf("%w to start: %v: %.200q", ErrProcess, state, output)
+			return outcome{}, host.ExplainOutput(err, output)
 		}
 		printed, _, _ := cutCrashReport(state.ExitCode(), string(p.pipe.held))
 		p.pipe.release(len(printed))
