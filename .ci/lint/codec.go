@@ -10,7 +10,7 @@ import (
 
 const (
 	// These packages check clients. If they used the client's codec, they would share its bugs and fail to detect them.
-	checkers patterns = "checker/... model/wire03 sim/..."
+	checkers patterns = "checker/... model/wire03 sim/... cmd/internal/live"
 
 	// These packages are clients themselves, so they may use the codec.
 	clients patterns = "sim/example/..."

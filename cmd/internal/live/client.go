@@ -22,8 +22,6 @@ type lockClient interface {
 	acquire(ctx context.Context, key string, wait, lease time.Duration) (model.Outcome, *grant, error)
 	// openCalls returns the number of calls still in progress.
 	openCalls() int
-	// stopFaults stops injecting faults. It also resets all connections, because half-open ones would never recover.
-	stopFaults()
 	// close ends any calls in progress. It is idempotent and safe for concurrent use.
 	close()
 }
@@ -35,9 +33,8 @@ type grant struct {
 }
 
 type ownClient struct {
-	client  *client.Client
-	network *clienttest.Network // nil without Options.Proxy
-	open    atomic.Int32
+	client *client.Client
+	open   atomic.Int32
 }
 
 func (c *ownClient) acquire(
@@ -58,13 +55,6 @@ func (c *ownClient) acquire(
 }
 
 func (c *ownClient) openCalls() int { return int(c.open.Load()) }
-
-func (c *ownClient) stopFaults() {
-	if c.network != nil {
-		c.network.SetFaults(clienttest.Faults{})
-		c.network.Reset()
-	}
-}
 
 func (c *ownClient) close() {
 	c.client.Close(context.Background()) // Ignore the error: unreleased grants expire on their own.
@@ -93,7 +83,7 @@ func closeAll(clients []lockClient) {
 // newClient starts client number i, which determines the seed for its network faults.
 func newClient(o *Options, i int) (lockClient, error) {
 	if !o.Proxy {
-		return newOwnClient(o.Client, nil)
+		return newOwnClient(o.Client)
 	}
 	faults := proxyFaults
 	faults.Seed = o.Seed*clientCount + uint64(i)
@@ -101,13 +91,13 @@ func newClient(o *Options, i int) (lockClient, error) {
 	if options.Dial == nil {
 		options.Dial = clienttest.DialTCP
 	}
-	network := clienttest.NewNetwork(options.Dial)
-	network.SetFaults(faults)
-	options.Dial = network.Dial
-	return newOwnClient(options, network)
+	network := newFaultyNetwork(options.Dial, faults)
+	options.Dial = network.dial
+	own, err := newOwnClient(options)
+	return proxiedClient{own, network}, err
 }
 
-func newOwnClient(o client.Options, network *clienttest.Network) (lockClient, error) {
+func newOwnClient(o client.Options) (lockClient, error) {
 	own, err := client.New(o)
-	return &ownClient{client: own, network: network}, err
+	return &ownClient{client: own}, err
 }

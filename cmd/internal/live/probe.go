@@ -52,7 +52,7 @@ func awaitReply(ctx context.Context, o *Options) (model.Outcome, error) {
 	options := o.Client
 	options.Logger = nil
 	options.MaxAcquires = 0 // Use the default limit, so that unanswered attempts do not block new ones.
-	probe, err := newOwnClient(options, nil)
+	probe, err := newOwnClient(options)
 	if err != nil {
 		return 0, fmt.Errorf("cannot start a client to probe the service: %w", err)
 	}

@@ -97,7 +97,9 @@ func (r *recovery) retry(ctx context.Context, i int, c lockClient, returned <-ch
 	case <-ctx.Done():
 	case <-time.After(r.options.replyTimeout):
 	}
-	c.stopFaults()
+	if p, ok := c.(proxiedClient); ok {
+		p.stopFaults()
+	}
 	// Back off, because each failed attempt may leave a key locked, which could fill the service.
 	for pause := probePause; ctx.Err() == nil; pause = min(2*pause, watchPause) {
 		err := r.useLock(c)
