@@ -71,8 +71,8 @@ func (k *capacity) endStep(v View) {
 // checkAcquireFits reports an accepted acquire that exceeds MaxAcquires. Unlike isOver, it underestimates the load.
 func checkAcquireFits(v View, call *facts.Call) {
 	load := 0
-	for i := range v.Calls {
-		if !v.Calls[i].Release {
+	for _, call := range v.Calls {
+		if !call.Release {
 			load++
 		}
 	}
@@ -98,8 +98,8 @@ func isOver(v View, release bool, limit int) bool {
 // loadOf returns an upper bound on the core's releases if release is true, and on its acquires otherwise. It counts
 // both open calls and unanswered requests whose callers gave up.
 func loadOf(v View, release bool) (load int) {
-	for i := range v.Calls {
-		if v.Calls[i].Release == release {
+	for _, call := range v.Calls {
+		if call.Release == release {
 			load++
 		}
 	}
