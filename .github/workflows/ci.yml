@@ -12,6 +12,14 @@ jobs:
   run:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        steps: # every .ci/run step
+          - format generate vet lint readme api
+          - test long
+          - driver race sweep determinism
+          - mutants porcupine
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
@@ -19,4 +27,4 @@ jobs:
       - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
         with:
           go-version-file: go.mod
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.steps }}

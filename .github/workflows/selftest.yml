@@ -17,6 +17,7 @@ jobs:
       fail-fast: false
       matrix:
         steps: # every .ci/selftest step except jobs and report
+          - long guides module night pages scenarios
           - example policy oracle fingerprints fuzz platforms debugger
           - renumbered current_go
           - mutants
