@@ -6,6 +6,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model/wire03"
+	"ticketing/sim/engine/choice"
 )
 
 // This file implements Byzantine replies for wire 0.3 that test how a client handles malformed frames, errors and bad
@@ -136,14 +137,21 @@ func (b *byzantine) anyAddr() string {
 // follow. It uses an unknown address, a lookalike of a configured address, or the sender's own address.
 func (b *byzantine) foreignLeader() {
 	node := int(b.servers.server.Sessions[b.conn].Node)
-	own := b.advertisedAddrs()[node]
-	addr := oneOf(b, "byzantine.foreign-leader", "evil:1", "N0:1", "n0:01", "n0:1.", "[n0]:1", own)
+	addrs := b.advertisedAddrs()
+	own, next, third := addrs[node], addrs[(node+1)%b.p.Nodes], addrs[(node+2)%b.p.Nodes]
+	capitalized := strings.ToUpper(third[:1]) + third[1:]
+	if capitalized == third { // an IP address
+		capitalized = "N0:1"
+	}
+	addr := oneOf(b, "byzantine.foreign-leader", "evil:1", capitalized, "n0:01", "n0:1.", "[n0]:1", own)
 
 	out := b.out
 	op := oneOf(b, "byzantine.op", wire.OpNotice, wire.OpMoved)
-	if op == wire.OpMoved && addr == own && b.p.Nodes > 1 {
-		// Send a usable leader hint first, to test that the redirect does not overwrite it.
-		out = appendText(out, wire.OpNotice, b.advertisedAddrs()[(node+1)%b.p.Nodes])
+	hintFirst := op == wire.OpMoved && addr == own || b.chance("byzantine.hint-first", 7*choice.ProbOne/8)
+	if hintFirst && b.p.Nodes > 1 {
+		// Send a usable leader hint first, to test that a bad address does not overwrite it. Without a hint the client
+		// may dial any node, so nothing would show that it mistook the address for one of them.
+		out = appendText(out, wire.OpNotice, next)
 	}
 	out = appendText(out, op, addr)
 	b.writeBeforeHonest(out)

@@ -104,11 +104,14 @@ func (b *byzantine) skipToken(token uint64) {
 	}
 }
 
-// longKey precedes the honest reply with a copy whose key length is within one byte of the limit. The key may use
-// two-byte UTF-8 characters, to catch clients that count characters instead of bytes.
+// longKey precedes the honest reply with a copy whose key length is within one byte of the limit. The key usually
+// has two-byte UTF-8 characters, which also catch clients that count characters instead of bytes.
 func (b *byzantine) longKey() {
 	size := wire03.MaxKey - 1 + b.choose("byzantine.size", 3)
-	twoBytes := oneOf(b, "byzantine.letters", "xx", "é")
+	twoBytes := "xx"
+	if b.chance("byzantine.letters", 7*choice.ProbOne/8) {
+		twoBytes = "é"
+	}
 
 	b.field = b.field[:0]
 	if size%2 == 1 {
