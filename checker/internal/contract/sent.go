@@ -183,6 +183,7 @@ func (k *unwritten) recordReturn(v *check.View) {
 		}
 		a.mayAppear = a.mayAppear || call.Tainted || inDoubt || hasResult(v)
 		a.cancelled = call.Cancelled
+	case hasResult(v): // The result came from an unmatched reply, and says nothing about the write.
 	case call.Stage == facts.Writing && claimsNotSent(v) && !call.Tainted && !call.Repeated && !v.IsShared(call):
 		k.withdrawn = append(k.withdrawn, withdrawal{call.MatchKey, call.Cancelled})
 	}
