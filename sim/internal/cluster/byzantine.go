@@ -65,7 +65,7 @@ var tamperings = [...]tampering{
 	{fault: fault.ByzantineMalformed, send: (*byzantine).malformed},
 	{fault: fault.ByzantineOversized, send: (*byzantine).oversized},
 	{fault: fault.ByzantineTruncated, send: (*byzantine).truncated},
-	{fault: fault.ByzantineError, send: (*byzantine).errorFirst},
+	{fault: fault.ByzantineError, send: (*byzantine).withError},
 	{fault: fault.ByzantineNotice, send: (*byzantine).noticeFirst},
 	{fault: fault.ByzantineForeignLeader, send: (*byzantine).foreignLeader},
 	{fault: fault.ByzantineOddFrame, send: (*byzantine).oddFrameFirst},

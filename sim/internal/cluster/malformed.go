@@ -112,15 +112,20 @@ func (b *byzantine) truncated() {
 	b.servers.server.Close(b.conn)
 }
 
-// errorFirst precedes the reply with an error frame. Half the time the error code is slightly misspelled, and the
-// client must not mistake it for the real code.
-func (b *byzantine) errorFirst() {
+// withError sends an error frame in the same write as the reply. The client must use the reply only if it comes first.
+// Half the time the error code is slightly misspelled, and the client must not mistake it for the real code.
+func (b *byzantine) withError() {
 	code := oneOf(b, "byzantine.code", "internal", "no_leader", "not_active", "auth_failed", "NO_LEADER")
 	b.field = append(b.field[:0], code...)
 	if b.choose("byzantine.near-code", 2) == 1 {
 		b.field = b.appendNear(b.field[:0], []byte(code))
 	}
-	b.writeBeforeHonest(wire03.Append(b.out, &wire.Message{Op: wire.OpError, Text: b.field}))
+	m := wire.Message{Op: wire.OpError, Text: b.field}
+	if b.chance("byzantine.reply-first", choice.ProbOne/3) {
+		b.write(wire03.Append(append(b.out, b.frame...), &m))
+	} else {
+		b.writeBeforeHonest(wire03.Append(b.out, &m))
+	}
 }
 
 // noticeFirst precedes the reply with a leader notice that names an arbitrary node.
