@@ -50,7 +50,6 @@ type Checks struct {
 	orphans     orphans
 	racedGrant  racedGrant
 	hint        hint
-	redirect    redirect `state:"unused: several connections"`
 	pause       pause
 	pace        pace       `state:"unused: hundreds of dials"`
 	search      search     `state:"unused: healthy periods"`
@@ -100,7 +99,6 @@ func (k *Checks) Observe(v *check.View) {
 		k.cancels.observe(v)
 		k.hint.observe(v, d)
 		k.pause.observe(v, d)
-		k.redirect.observe(v, d, k.pause.siblings)
 		k.pace.observe(v)
 		k.search.observe(v)
 		k.inactivity.observe(v)
@@ -136,7 +134,7 @@ func (k *Checks) CopyFrom(src *Checks) {
 	k.unwritten.copyFrom(&src.unwritten)
 	k.cancels.copyFrom(&src.cancels)
 	k.orphans.copyFrom(&src.orphans)
-	k.hint, k.redirect, k.pause, k.pace = src.hint, src.redirect, src.pause, src.pace
+	k.hint, k.pause, k.pace = src.hint, src.pause, src.pace
 	k.racedGrant, k.search, k.inactivity, k.delay = src.racedGrant, src.search, src.inactivity, src.delay
 }
 
