@@ -77,6 +77,7 @@ func (c *Client) advance(reading trace.Time) (slept trace.Time) {
 		return 0
 	}
 	slept = c.sleptUntil(reading)
+	c.recordTimeConnected(passed)
 	if c.HasSlack() && c.IsBlocked() {
 		c.recordHeldUp(slept)
 	}
