@@ -16,6 +16,8 @@ type Moment struct {
 	Reading   trace.Time `state:"unused: delays of a client"`
 	Running   trace.Time
 	Unblocked trace.Time `state:"unused: slack"`
+
+	closing trace.Time `state:"unused: guests"` // see Clock.closing
 }
 
 // Never is a moment later than the end of any run.
@@ -25,6 +27,7 @@ var Never = Moment{Step: int64(forever), Reading: 2 * forever, Running: 2 * fore
 func Later(a, b Moment) Moment {
 	return Moment{
 		max(a.Step, b.Step), max(a.Reading, b.Reading), max(a.Running, b.Running), max(a.Unblocked, b.Unblocked),
+		max(a.closing, b.closing),
 	}
 }
 
@@ -54,6 +57,7 @@ type Clock struct {
 	Running trace.Time
 
 	unblocked trace.Time `state:"unused: slack"`
+	closing   trace.Time `state:"unused: guests"` // the total running time during which a connection's Close blocked
 	slack     trace.Time
 	wake      trace.Time // the reading at which the client asked to be woken
 	resumes   trace.Time // the reading at which a preempted client thread resumes
@@ -85,6 +89,7 @@ func (c *Client) advance(reading trace.Time) (slept trace.Time) {
 	c.Highest = reading
 	c.Running += slept
 	if wasClosing { // No event marks the return of a connection's Close, so it may be now.
+		c.closing += slept
 		c.WroteAt, c.EndedAt = c.Now(), c.Now()
 	}
 	switch {
@@ -121,7 +126,7 @@ func (c *Clock) RecentDelay() trace.Time {
 }
 
 // Now returns the current moment.
-func (c *Clock) Now() Moment { return Moment{c.Step, c.Reading, c.Running, c.unblocked} }
+func (c *Clock) Now() Moment { return Moment{c.Step, c.Reading, c.Running, c.unblocked, c.closing} }
 
 // timerStart returns the earliest moment at which the client may have started its timer for the current dial, write or
 // request. This can be well before the operation appears in the trace: the thread may have been paused after starting
@@ -157,11 +162,15 @@ func (c *Clock) MayHavePassed(m Moment, span trace.Time) bool {
 }
 
 // HasPassed reports whether a timer started at m with the given duration has definitely fired and the client has had
-// time to react. Time during which the client was held up does not count. Use HasPassed to check that the client did
-// not act too late.
+// time to react. Time during which the client was held up, or blocked in a connection's Close, does not count. Use
+// HasPassed to check that the client did not act too late.
 func (c *Clock) HasPassed(m Moment, span trace.Time) bool {
-	return c.Running > m.Running+span+Resolution+c.slack
+	return c.HasMissed(m.Add(span + c.closing - m.closing))
 }
+
+// HasMissed reports whether more than the client's slack has passed since a deadline or cancellation. Unlike
+// [Clock.HasPassed], it counts time blocked in a Close; see [Client.IsHeldUp] for the calls that may wait for one.
+func (c *Clock) HasMissed(due Moment) bool { return c.Running > due.Running+Resolution+c.slack }
 
 // Precedes reports whether the client is guaranteed to handle an input at moment a before it sees an input at moment b.
 // Two inputs race if neither precedes the other.
