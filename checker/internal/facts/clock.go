@@ -75,13 +75,13 @@ func newClock(slack trace.Time) Clock {
 
 // advance sets the clock to a new reading and returns the elapsed running time.
 func (c *Client) advance(reading trace.Time) (slept trace.Time) {
+	c.recordTimeConnected(reading)
 	c.Reading = reading
 	passed := reading - c.Highest
 	if passed <= 0 {
 		return 0
 	}
 	slept = c.sleptUntil(reading)
-	c.recordTimeConnected(passed)
 	if c.HasSlack() && c.IsBlocked() {
 		c.recordHeldUp(slept)
 	}
