@@ -56,6 +56,7 @@ func Parse(text []byte) (*File, error) {
 
 	var f File
 	var comment strings.Builder
+	var seedErr error
 	rest := strings.TrimPrefix(string(text), "\ufeff") // Some editors start a file with a byte order mark.
 	rest = strings.ReplaceAll(rest, "\r\n", "\n")
 	number := 1
@@ -72,11 +73,18 @@ func Parse(text []byte) (*File, error) {
 		if body, ok := strings.CutPrefix(line, "#"); ok {
 			comment.WriteString(strings.TrimPrefix(body, " ") + "\n")
 		} else if err := f.parseField(line); err != nil {
-			return nil, fmt.Errorf("line %d: %.40q: %w", number, line, err)
+			err = fmt.Errorf("line %d: %.40q: %w", number, line, err)
+			if !errors.Is(err, errSeed) {
+				return nil, err
+			}
+			seedErr = err
 		}
 	}
 	f.Comment = comment.String()
 
+	if f.Seeded && seedErr != nil { // In a file with draws, the seed only records where they came from.
+		return nil, seedErr
+	}
 	if _, ok := scenario.Find(f.Scenario); !ok {
 		return nil, fmt.Errorf("unknown scenario %.40q", f.Scenario)
 	}
@@ -99,11 +107,13 @@ func (f *File) parseField(line string) (err error) {
 	name, value, _ := strings.Cut(line, " ")
 	switch name {
 	case "seed":
-		f.Seed, err = strconv.ParseUint(value, 10, 64)
-	case "shrunk-from":
-		err = f.parseShrunkFrom(value)
+		err = f.parseSeed(value)
+	case "shrunk-from": // The scenario need not exist any longer.
+		original, seed, _ := strings.Cut(value, " ")
+		f.ShrunkFrom = trace.Slug(original)
+		err = f.parseSeed(seed)
 	case "build":
-		err = f.Build.UnmarshalText([]byte(value))
+		_ = f.Build.UnmarshalText([]byte(value)) // The run does not depend on it, so it may stay unknown.
 	case "verdict":
 		err = f.parseVerdict(value)
 	case "step":
@@ -123,14 +133,15 @@ func (f *File) parseField(line string) (err error) {
 	return err
 }
 
-func (f *File) parseShrunkFrom(value string) (err error) {
-	name, seed, _ := strings.Cut(value, " ")
-	if _, ok := scenario.Find(name); !ok {
-		return errors.New("unknown scenario")
+var errSeed = errors.New("the seed is not a number below 2^64")
+
+func (f *File) parseSeed(value string) error {
+	seed, err := strconv.ParseUint(value, 10, 64)
+	if err != nil {
+		return errSeed
 	}
-	f.ShrunkFrom = name
-	f.Seed, err = strconv.ParseUint(seed, 10, 64)
-	return err
+	f.Seed = seed
+	return nil
 }
 
 // parseVerdict parses the value of the verdict line. It rejects control characters, which could reach a terminal.

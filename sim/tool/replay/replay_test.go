@@ -65,8 +65,7 @@ func TestParseErrorsNameTheLine(t *testing.T) {
 	for _, c := range []struct{ from, to, want string }{
 		{"scenario swarm", "scenery", `line 2: "scenery": unknown field`},
 		{"swarm", "storm", `unknown scenario "storm"`},
-		{"seed 7", "seed -7", `line 3: "seed -7": invalid syntax`},
-		{"0123456789abcdef", "12", `line 4: "build 12": "12" is not 16`},
+		{"seed 7", "seed -7\nseeded", `line 3: "seed -7": the seed is not a number`},
 		{"violation", "fine", `line 5: "verdict fine match": "fine" is not a verdict`},
 		{"match", "match\x1b[31m", `line 5: "verdict violation match\x1b[31m": invalid ID`},
 		{"match", "match: a\x1b[31m", `line 5: "verdict violation match: a\x1b[31m": invalid ID`},
@@ -75,12 +74,25 @@ func TestParseErrorsNameTheLine(t *testing.T) {
 		{"1/4\n", "1/", "truncated"},
 		{"draws\nscenario.nodes 1/4\n", "", "line 7: truncated: no draws"},
 		{"# comment\nscenario", "\x00\xff\xfe", "line 1"},
-		{"seed 7", "seed " + strings.Repeat("9", 1<<20), "line 3"},
+		{"step 3", "step " + strings.Repeat("9", 1<<20), "line 6"},
 	} {
 		require.Contains(t, good, c.from)
 		_, err := replay.Parse([]byte(strings.Replace(good, c.from, c.to, 1)))
 		require.ErrorContains(t, err, c.want)
 		require.Less(t, len(err.Error()), 200)
+	}
+}
+
+func TestProvenanceNeverMakesAFileUnreadable(t *testing.T) {
+	want, err := replay.Parse([]byte(good))
+	require.NoError(t, err)
+	for _, line := range []string{
+		"shrunk-from renamed 7", "shrunk-from swarm", "shrunk-from", "shrunk-from \x1b[31m 7", "seed -7", "build v1.2",
+	} {
+		got, err := replay.Parse([]byte(strings.Replace(good, "seed 7", line, 1)))
+		require.NoError(t, err, line)
+		require.Equal(t, want.Draws, got.Draws)
+		require.NotContains(t, got.ShrunkFrom, "\x1b")
 	}
 }
 
