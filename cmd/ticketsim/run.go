@@ -191,15 +191,16 @@ func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 	if seed, err := sweep.ParseNumber(c.Target); err == nil {
 		return c.decideSeed(t, seed, known, r)
 	}
-	file, err := c.readFile(r)
+	if !reflect.ValueOf(c.simulationFlags).IsZero() {
+		return nil, errors.New("a replay file specifies its own scenario, checks, sizes and faults")
+	}
+	r.File = c.Target
+	file, err := c.load(t, c.Target)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%s is neither a seed (a number below 2^64) nor a replay file: %w", c.Target, err)
+	}
 	if err != nil {
 		return nil, err
-	}
-	if c.Driver != "" && file.Driver != "" && c.Driver != file.Driver { // for example, to try out a fixed driver
-		fmt.Fprintf(t.stderr, "ticketsim: recorded with the driver %.200q; running %q\n", file.Driver, c.Driver)
-		if err := file.Set("driver", c.Driver); err != nil {
-			return nil, fmt.Errorf("--driver: %w", err)
-		}
 	}
 	r.seeded = file.Seeded
 	s, err := t.session(file.Spec, c.clientFlags)
@@ -235,16 +236,18 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, known spec.Known, r
 	return nil
 }
 
-func (c *runCmd) readFile(r *runReport) (*replay.File, error) {
-	if !reflect.ValueOf(c.simulationFlags).IsZero() {
-		return nil, errors.New("a replay file specifies its own scenario, checks, sizes and faults")
+// load reads a replay file. If the file was recorded with a driver, --driver replaces that driver's command, for example
+// to try out a fix or a new interpreter.
+func (c *runCmd) load(t *tool, name string) (*replay.File, error) {
+	file, err := replay.Load(name)
+	if err != nil || c.Driver == "" || file.Driver == "" || c.Driver == file.Driver {
+		return file, err
 	}
-	r.File = c.Target
-	file, err := replay.Load(c.Target)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%s is neither a seed (a number below 2^64) nor a replay file: %w", c.Target, err)
+	fmt.Fprintf(t.stderr, "ticketsim: %s: recorded with the driver %.200q; running %q\n", name, file.Driver, c.Driver)
+	if err := file.Set("driver", c.Driver); err != nil {
+		return nil, fmt.Errorf("--driver: %w", err)
 	}
-	return file, err
+	return file, nil
 }
 
 func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known, r *runReport) (*sweep.Session, error) {

@@ -10,7 +10,6 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/spec"
-	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
 )
@@ -88,7 +87,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 
 // replayFile replays r.File and fills in r.
 func (c *runCmd) replayFile(t *tool, known spec.Known, r *runReport) error {
-	file, err := replay.Load(r.File)
+	file, err := c.load(t, r.File)
 	if err != nil {
 		return err
 	}
