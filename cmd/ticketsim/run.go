@@ -202,7 +202,7 @@ func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.seeded = file.Seeded
+	r.loaded = file
 	s, err := t.session(file.Spec, c.clientFlags)
 	if err != nil {
 		return nil, err

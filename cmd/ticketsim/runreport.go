@@ -28,8 +28,8 @@ type runReport struct {
 	Build   sim.Hash `json:"build,omitempty"` // build that produced this result
 	Command string   `json:"command"`         // command line that reproduces the run
 
-	seeded     bool // the replay file holds only a seed
-	traced     bool // whether --trace is set
+	loaded     *replay.File // the contents of File
+	traced     bool         // whether --trace is set
 	timeline   *timeline.Timeline
 	history    *model.History
 	shown      []*timeline.Event               // events to print
@@ -51,15 +51,19 @@ func replayError(r *sweep.Replayed) error {
 }
 
 // bisectError maps err to the exit status that "git bisect run" expects. It tells git to skip the commit if the result
-// is inconclusive, which can happen in two ways:
+// is inconclusive, which can happen in three ways:
 //
-//   - The run fails, but not with the recorded failure.
+//   - The run fails, but not with the recorded ID.
+//   - Fuzzed runs violate the recorded property, but only with other IDs. That may be the same bug or another.
 //   - The run passes, but the replay file contains only a seed. This proves nothing, because the same seed can produce
 //     a completely different run on another commit.
 func bisectError(r *runReport, err error) error {
 	s, reason := statusOf(err)
+	violatesSameProperty := func(other sweep.Recording) bool { return other.Result.Property == r.loaded.Property }
 	switch {
-	case s == statusPassed && r.State == sweep.NotReproduced && r.seeded:
+	case s == statusPassed && slices.ContainsFunc(r.Others, violatesSameProperty):
+		return exitWith(statusSkip, "fuzzed runs violate %s, but none fails with %s", r.loaded.Property, r.loaded.ID())
+	case s == statusPassed && r.State == sweep.NotReproduced && r.loaded.Seeded:
 		return exitWith(statusSkip, "%s", r.Why)
 	case s == statusPassed, s == statusInterrupt, s == statusTerminated, r.State == sweep.StillFails:
 		return err

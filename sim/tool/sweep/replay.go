@@ -18,15 +18,14 @@ type ReplayState string
 
 // The outcomes of a replay.
 const (
-	// StillFails means that the recorded failure recurs, or that a fuzzed run violates the same property.
+	// StillFails means that the recorded failure recurs, in the recorded run or in a fuzzed run.
 	StillFails ReplayState = "still fails"
 	// FailsDifferently means that the run fails with a different ID, or that a run recorded as passing now fails.
 	FailsDifferently ReplayState = "fails differently"
 	// Passes means that a run recorded as passing still passes, as do any fuzzed runs.
 	Passes ReplayState = "passes"
-	// NotReproduced means that the recorded run no longer fails and that fuzzing found no violation of the same
-	// property. Either the bug is fixed or the runs did not trigger it. [Replayed.Others] lists any unrelated failures
-	// found by fuzzing.
+	// NotReproduced means that neither the recorded run nor a fuzzed run fails with the recorded ID. Either the bug is
+	// fixed or the runs did not trigger it. [Replayed.Others] lists any other failures found by fuzzing.
 	NotReproduced ReplayState = "no longer reproduces"
 	// Accepted means that [Session.Known] accepts the recorded failure, whether or not it recurs. [Replayed.Others]
 	// lists the runs that fail in another way.
@@ -80,7 +79,7 @@ type Recording struct {
 //
 // A passing replay does not prove that the bug is fixed, because an unrelated change may have masked it. Replay
 // therefore tries a bounded, deterministic series of variations, called fuzzed runs. The test fails if a fuzzed run
-// violates the recorded property. Other failures are listed in [Replayed.Others].
+// fails with the recorded ID. Other failures are listed in [Replayed.Others].
 //
 // Each fuzzed run reuses f's scenario and some or all of the draws before the divergence, then continues at random. If
 // f records preemptions, half of the fuzzed runs preempt the client at the same code locations.
@@ -204,7 +203,7 @@ func (x *search) run() (failure *Replayed) {
 
 		switch {
 		case !res.Fails():
-		case res.Property == property.StepLimit: // Not a bug: the run just went well past the recorded failure.
+		case res.Verdict == sim.Unknown: // A limit is not a bug. Most often, the run went well past the recorded failure.
 		case x.failsFile(&res):
 			run := x.record(res, c.Source)
 			failure = x.failure(run)
@@ -230,10 +229,8 @@ func (x *search) failsFile(res *sim.Result) bool {
 		return true
 	case Untestable(res) != nil: // Do not mistake an untestable driver for a fixed bug.
 		return true
-	case x.session.Known.Accepts(x.file.ID()): // The failure has another ID, and needs a file of its own.
-		return false
 	}
-	return res.Property == x.file.Property
+	return x.file.Expects(*res)
 }
 
 // hasBudget reports whether the search is still within its crash, run and step limits.
@@ -335,7 +332,7 @@ func (x *search) record(res sim.Result, source choice.Source) Recording {
 func (x *search) failure(run Recording) *Replayed {
 	r := &Replayed{State: StillFails, Recording: run}
 	r.Why = fmt.Sprintf("the recorded run passes, but fuzzed run %d does not", x.runs)
-	if run.Result.Property != x.file.Property {
+	if !x.file.Expects(run.Result) {
 		r.State = FailsDifferently
 	}
 	return r
@@ -345,7 +342,7 @@ func (x *search) failure(run Recording) *Replayed {
 func (x *search) note() string {
 	switch {
 	case len(x.others) > 0:
-		return fmt.Sprintf("none of %d fuzzed runs violates %s, but some fail in another way", x.runs, x.file.Property)
+		return fmt.Sprintf("none of %d fuzzed runs fails with its ID, but some fail in another way", x.runs)
 	case !x.file.Fails():
 		return fmt.Sprintf("the run diverges from its recording, and none of %d fuzzed runs fails", x.runs)
 	}

@@ -128,10 +128,10 @@ func TestFuzzedRunsFindBugThatHasMoved(t *testing.T) {
 	require.Equal(t, r.Result, again)
 
 	other := *file
-	other.Property = "match"
+	other.Symptom = "another-one"
 	r = buggy.Replay(&other, false)
-	require.Equal(t, sweep.NotReproduced, r.State, "a fuzzed run counts only under the property of the file")
-	require.Regexp(t, `^none of \d+ fuzzed runs violates match, but some fail in another way`, r.Why)
+	require.Equal(t, sweep.NotReproduced, r.State, "a fuzzed run counts only with the ID of the file")
+	require.Regexp(t, `^none of \d+ fuzzed runs fails with its ID, but some fail in another way`, r.Why)
 	require.True(t, r.Fails())
 	require.True(t, slices.ContainsFunc(r.Others, func(o sweep.Recording) bool {
 		return o.Result.Property == file.Property
