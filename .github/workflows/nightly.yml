@@ -3,9 +3,9 @@
 #
 #   gh run download RUN -n report -D findings
 #
-# Each shard keeps its directory in a cache, and starts by replaying its earlier findings. If the cache is evicted or
-# the shard is removed from the matrix, those findings are lost, so commit any replay file you want to keep. To
-# discard a shard's findings, delete all of its caches.
+# Each shard keeps its directory in a cache, and starts by replaying its earlier findings. If it starts without the
+# cache, the run's summary says so. If the cache is evicted or the shard is removed from the matrix, those findings are
+# lost, so commit any replay file you want to keep. To discard a shard's findings, delete all of its caches.
 name: nightly
 on:
   schedule:
@@ -39,13 +39,22 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
+          check-latest: true
       - run: sh -c "$SET_UP"
       - uses: actions/cache/restore@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
+        id: restore
         with:
           path: findings
           key: results-${{ strategy.job-index }}-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: results-${{ strategy.job-index }}-
+      - if: steps.restore.outputs.cache-matched-key == '' # a failed restore only logs a warning
+        run: |
+          cat >>"$GITHUB_STEP_SUMMARY" <<END
+          **Shard $JOB_COMPLETION_INDEX started without its cache, so it did not replay any earlier findings.** That is
+          normal in its first run. If an older cache still exists, delete this run's cache to return to it:
+          \`gh cache delete results-$JOB_COMPLETION_INDEX-$GITHUB_RUN_ID-$GITHUB_RUN_ATTEMPT\`.
+          END
       - run: exec .ci/nightly sweep # exec lets the script receive the signal if the run is cancelled
       - uses: actions/cache/save@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
         if: always()
@@ -69,7 +78,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
+          check-latest: true
       - run: sh -c "$SET_UP"
       - run: exec .ci/nightly explore regressions
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
@@ -90,7 +100,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
+          check-latest: true
       - uses: actions/download-artifact@37930b1c2abaa49bbe596cd826c3c89aef350131 # v7.0.0
         with:
           pattern: results-*
