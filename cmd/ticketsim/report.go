@@ -143,9 +143,9 @@ func stepError(step report.Step) error {
 	switch s := status(step.Status); s {
 	case statusPassed:
 		return nil
-	case statusViolation:
+	case statusViolation, statusUsage:
 		return exitWith(s, "%v", step)
-	case report.Unfinished, report.Skipped, statusUnknown, statusInterrupt, statusTerminated:
+	case report.Unfinished, report.Skipped, statusUnknown, statusInterrupt, statusKilled, statusTerminated:
 		return exitWith(statusUnknown, "%v", step)
 	}
 	return exitWith(statusInternal, "%v", step)

@@ -111,7 +111,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	if c.Record != "" {
 		err = errors.Join(err, r.record(s, c.Record, false))
 		if r.Replayed.File.Seeded {
-			fmt.Fprintln(t.stderr, "ticketsim: --record:", report.SeedOnlyText(r.Replayed.File))
+			fmt.Fprintln(t.stderr, "ticketsim: --record:", seedOnlyText(r.Replayed.File))
 		}
 	}
 	err = errors.Join(err, c.writeHistory(r.history), c.writePage(s, r))
@@ -121,6 +121,18 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	}
 	r.print(t.out)
 	return err
+}
+
+// seedOnlyText explains why the replay file f stores only a seed instead of the run's random draws.
+func seedOnlyText(f *replay.File) string {
+	reason := "the run is too long to record"
+	switch {
+	case property.NeedsRepeat(f.Property):
+		reason = "the run is not deterministic"
+	case f.Property == property.AdapterError:
+		reason = "an adapter error cut the run short"
+	}
+	return reason + ", so the file stores only its seed, which is valid only for this code"
 }
 
 // examine applies --shrink to the run recorded in r, then collects the events to display.
@@ -236,8 +248,8 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, known spec.Known, r
 	return nil
 }
 
-// load reads a replay file. If the file was recorded with a driver, --driver replaces that driver's command, for example
-// to try out a fix or a new interpreter.
+// load reads a replay file. If the file was recorded with a driver, --driver replaces that driver's command, for
+// example to try out a fix or a new interpreter.
 func (c *runCmd) load(t *tool, name string) (*replay.File, error) {
 	file, err := replay.Load(name)
 	if err != nil || c.Driver == "" || file.Driver == "" || c.Driver == file.Driver {

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 
 	"ticketing/sim"
-	"ticketing/sim/adapter/host"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
@@ -47,7 +46,10 @@ func (c *runCmd) runDirectory(t *tool) error {
 
 		r := runReport{File: file, Replayed: sweep.Replayed{State: sweep.Unreadable}}
 		err := c.replayFile(t, known, &r)
-		if host.Reached(host.Explain(err)) {
+		if isHostLimit(err) {
+			if r.Command != "" { // Otherwise the client did not even start.
+				err = errors.Join(err, limitHint(r.Command))
+			}
 			return errors.Join(failed, err)
 		}
 		if r.State == sweep.Unreadable {

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ticketing/sim/tool/replay"
 )
 
 // A runningSweep is an endless sweep in its own process group, like a shell's job.
@@ -87,6 +89,27 @@ func TestLogOfKilledSweepReproducesFinding(t *testing.T) {
 	require.Contains(t, string(out), "violation of "+property)
 }
 
+func TestAnnouncedFindingHasItsDraws(t *testing.T) {
+	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
+		s := startSweep(t, "exec ticketbad sweep --quiet --out out", "found ")
+		s.finish(t, sig)
+
+		names, _ := filepath.Glob(filepath.Join(s.Dir, "out/*.replay"))
+		require.Len(t, names, 1)
+		file, err := replay.Load(names[0])
+		require.NoError(t, err)
+		require.Equal(t, strings.Fields(s.line)[1], file.ID())
+		require.NotEmpty(t, file.Draws)
+
+		again := exec.Command("ticketbad", "report", "out")
+		again.Dir, again.Env = s.Dir, s.Env
+		require.Error(t, again.Run())
+		summary, err := os.ReadFile(filepath.Join(s.Dir, "out/summary.md"))
+		require.NoError(t, err)
+		require.Contains(t, string(summary), "The trace of this run")
+	}
+}
+
 // Ctrl-C also ends the program that reads the sweep's output.
 func TestInterruptedPipelineKeepsFindings(t *testing.T) {
 	s := startSweep(t, "exec ticketbad sweep --quiet", "found ")
@@ -109,6 +132,6 @@ func TestRemovedOutputDirectory(t *testing.T) {
 		got, stdout, stderr := s.finish(t)
 		require.Equal(t, c.want, got, stderr)
 		require.Regexp(t, c.stdout, stdout)
-		require.Contains(t, stderr, "--out: out was removed or replaced")
+		require.Equal(t, 1, strings.Count(stderr, "--out: out was removed or replaced"), stderr)
 	}
 }

@@ -21,6 +21,7 @@ const (
 	statusInternal   status = 4   // internal error: checkers disagree, or the simulator is nondeterministic or panics
 	statusSkip       status = 125 // only with run --bisect: this build cannot be tested
 	statusInterrupt  status = 130 // SIGINT; results so far are kept
+	statusKilled     status = 137 // SIGKILL, as a shell reports it
 	statusTerminated status = 143 // SIGTERM or SIGHUP; results so far are kept
 )
 
@@ -44,7 +45,8 @@ func exitWith(s status, format string, args ...any) error {
 	return &statusError{status: s, reason: fmt.Sprintf(format, args...)}
 }
 
-// statusOf returns the exit status for err, and all of its reasons on one line, most severe first.
+// statusOf returns the exit status for err, and all of its reasons on one line, most severe first. A reason that
+// repeats the previous one is left out.
 func statusOf(err error) (status, string) {
 	reasons := reasonsOf(err)
 	if len(reasons) == 0 {
@@ -58,7 +60,15 @@ func statusOf(err error) (status, string) {
 	for _, r := range reasons {
 		line = append(line, strings.ReplaceAll(strings.TrimSpace(r.reason), "\n", "; "))
 	}
-	return reasons[0].status, strings.Join(line, "; ")
+	return reasons[0].status, strings.Join(slices.Compact(line), "; ")
+}
+
+// isHostLimit reports whether err is due to a limit of the host.
+func isHostLimit(err error) bool { return host.Reached(host.Explain(err)) }
+
+// limitHint returns a reason to append to a limit of the host. The command repeats the runs that the limit interrupted.
+func limitHint(command string) error {
+	return exitWith(statusUnknown, "to see whether the client is the cause: %s", command)
 }
 
 // reasonsOf flattens joined errors and assigns a status to each.

@@ -11,10 +11,10 @@ func TestMostSevereStatusWins(t *testing.T) {
 	order := []status{1, 4, 2, 130, 143, 3}
 	for i, a := range order {
 		for _, b := range order[i:] {
-			first, second := exitWith(a, "reason %d", a), exitWith(b, "reason %d", b)
+			first, second := exitWith(a, "reason %d", a), exitWith(b, "reason %d again", b)
 			got, line := statusOf(errors.Join(second, first))
 			require.Equal(t, a, got)
-			require.Regexp(t, "^reason "+first.Error()[7:]+"; reason ", line)
+			require.Regexp(t, "^"+first.Error()+".*; reason ", line)
 		}
 	}
 	got, line := statusOf(nil)

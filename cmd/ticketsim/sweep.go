@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,30 +52,17 @@ func (n *nightFlag) UnmarshalText(text []byte) error {
 
 // Run implements "ticketsim sweep".
 func (c *sweepCmd) Run(t *tool) error {
-	spec, err := c.spec()
-	switch {
-	case err != nil:
-		return err
-	case c.For != nil && *c.For <= 0:
-		return fmt.Errorf("--for: %v is not positive", *c.For)
-	case c.MaxFindings < 1:
-		return fmt.Errorf("--max-findings: %d is not positive", c.MaxFindings)
-	case c.Night != "" && c.Out == "":
+	if c.Night != "" && c.Out == "" {
 		return errors.New("--night needs --out")
 	}
-
-	known, err := loadKnown(c.Known)
-	if err != nil {
-		return err
-	}
-	flags, err := c.flags()
-	if err != nil {
-		return err
-	}
-
-	r := sweep.NewResult(spec, known, flags, string(c.Night))
+	spec, specErr := c.spec()
+	flags, flagsErr := c.flags()
+	r := sweep.NewResult(spec, flags, string(c.Night))
 	r.Dir = c.Out
+
+	// Open the directory before rejecting any input, so that an earlier pass does not remain its latest result.
 	var store *sweep.Store
+	var err error
 	if c.Out != "" {
 		if store, err = sweep.OpenStore(r); err != nil {
 			return outError(err)
@@ -84,20 +72,35 @@ func (c *sweepCmd) Run(t *tool) error {
 			return outError(err)
 		}
 	}
+	if err := cmp.Or(specErr, flagsErr); err != nil {
+		return err
+	}
+	if r.Known, err = loadKnown(c.Known); err != nil {
+		return err
+	}
 
 	client, err := c.start(t, r, store)
 	if err != nil {
-		return err
+		return withLimitCommand(err, r)
 	}
-	finished, err := c.runSeeds(t, r, store, client)
+	err = c.runSeeds(t, r, store, client)
 	if names := r.NotInjected(); names != nil && r.Seeds > 0 {
 		fmt.Fprintln(t.stderr, "ticketsim: --faults: no seed injected", strings.Join(names, ", "))
 	}
-	err = c.conclude(t, r, store, finished, err)
+	err = withLimitCommand(c.conclude(t, r, store, err), r)
 	if r.Seeds > 0 || !errors.Is(err, sweep.ErrDriver) {
 		c.print(t, r, err)
 	}
 	return err
+}
+
+// withLimitCommand returns err. If a limit interrupted some of r's runs, the result ends with a command for them.
+func withLimitCommand(err error, r *sweep.Result) error {
+	limit, ok := errors.AsType[*sweep.LimitError](err)
+	if !ok {
+		return err
+	}
+	return errors.Join(err, limitHint(report.LimitCommand(limit, &r.Total)))
 }
 
 // outError attributes a non-nil error to --out, unless it is a limit that a run reached.
@@ -123,7 +126,12 @@ func (c *sweepCmd) flags() (sweep.Flags, error) {
 		f.Seeds = sweep.Range{To: 10_000}
 	}
 
-	if c.Shard != nil {
+	switch {
+	case c.For != nil && f.For <= 0:
+		return f, fmt.Errorf("--for: %v is not positive", f.For)
+	case f.FindingsMax < 1:
+		return f, fmt.Errorf("--max-findings: %d is not positive", f.FindingsMax)
+	case c.Shard != nil:
 		f.Shard = *c.Shard
 		return f, nil
 	}
@@ -180,8 +188,8 @@ func (c *sweepCmd) start(t *tool, r *sweep.Result, store *sweep.Store) (*adapter
 }
 
 // runSeeds runs the seeds that r still lacks, for the time that remains, and keeps r current. It returns an error if
-// the sweep stopped early. The sweep is finished if it should not be continued.
-func (c *sweepCmd) runSeeds(t *tool, r *sweep.Result, store *sweep.Store, a *adapter.Adapter) (finished bool, _ error) {
+// the sweep stopped early.
+func (c *sweepCmd) runSeeds(t *tool, r *sweep.Result, store *sweep.Store, a *adapter.Adapter) error {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // the live heap is small, so the default collects too often
 	}
@@ -197,17 +205,21 @@ func (c *sweepCmd) runSeeds(t *tool, r *sweep.Result, store *sweep.Store, a *ada
 	}
 
 	announcer := t.announcer()
-	announcer.Findings(sweep.Findings(r))
+	if t.ctx.Err() == nil { // Otherwise the store has not checked that each finding has its file.
+		announcer.Findings(sweep.Findings(r))
+	}
 	p := t.begin(work{unit: "seeds", limit: limit})
 	defer p.end()
-	onProgress := func(total *sweep.Total) (err error) {
+	onProgress := func(total *sweep.Total) error {
 		r.Sum, r.Elapsed = total.Sum, earlierTime+time.Since(p.began)
 		if store != nil {
-			err = outError(store.Checkpoint())
+			if err := store.Checkpoint(); err != nil {
+				return outError(err)
+			}
 		}
-		announcer.Update(total)
+		announcer.Update(&r.Total)
 		p.update(r.Seeds-earlierSeeds, r.Range().Len()-earlierSeeds, fmt.Sprint("findings: ", r.NumFindings()))
-		return err
+		return nil
 	}
 	_, err := sweep.Run(ctx, sweep.Options{
 		Spec: r.Spec, Known: r.Known, Seeds: r.Range(), Done: r.Sum, FindingsMax: r.Flags.FindingsMax,
@@ -217,39 +229,34 @@ func (c *sweepCmd) runSeeds(t *tool, r *sweep.Result, store *sweep.Store, a *ada
 
 	switch {
 	case errors.Is(err, sweep.ErrFindingsMax):
-		return true, exitWith(statusUnknown, "--max-findings %d ended the sweep early", c.MaxFindings)
+		return exitWith(statusUnknown, "--max-findings %d ended the sweep early", c.MaxFindings)
 	case errors.Is(err, sweep.ErrCrashesMax):
-		return true, exitWith(statusUnknown, "%v", err)
-	case errors.Is(err, sweep.ErrDriver):
-		return true, err
-	case errors.Is(err, sweep.ErrUnrepeatable): // A continuation would start a new worker, and forget the crash.
-		return true, exitWith(statusInternal, "%v", err)
+		return exitWith(statusUnknown, "%v", err)
 	case errors.Is(err, sweep.ErrWorker):
-		return false, exitWith(statusInternal, "%v", err)
+		return exitWith(statusInternal, "%v", err)
 	}
-	return err == nil, err
+	return err
 }
 
 // conclude shrinks the findings and returns every reason why the sweep does not pass, including stopErr, the error from
-// runSeeds. If the sweep is finished, conclude saves that verdict.
-func (c *sweepCmd) conclude(t *tool, r *sweep.Result, store *sweep.Store, finished bool, stopErr error) error {
-	var shrinkErr error
-	if store != nil {
+// runSeeds. It saves that verdict, unless a signal or a limit of the host has left the sweep unfinished.
+func (c *sweepCmd) conclude(t *tool, r *sweep.Result, store *sweep.Store, stopErr error) error {
+	if store != nil && !isHostLimit(stopErr) {
 		p := t.begin(work{activity: "shrinking the findings"})
-		shrinkErr = outError(store.Shrink(t.ctx, c.Jobs.workers()))
+		stopErr = errors.Join(stopErr, outError(store.Shrink(t.ctx, c.Jobs.workers())))
 		p.end()
 	}
 
 	interrupted := context.Cause(t.ctx)
-	err := errors.Join(stopErr, shrinkErr, checkSweep(r, c.namedChecks()...), interrupted)
-	if store == nil || shrinkErr != nil && !host.Reached(shrinkErr) {
+	err := errors.Join(stopErr, checkSweep(r, c.namedChecks()...), interrupted)
+	if store == nil {
 		return err
 	}
-	if finished && interrupted == nil && shrinkErr == nil {
+	if interrupted != nil || isHostLimit(stopErr) {
+		fmt.Fprintln(t.stderr, "the sweep is unfinished; the same command continues it")
+	} else {
 		s, reason := statusOf(err)
 		r.Verdict = &sweep.Verdict{Status: int(s), Reason: reason}
-	} else {
-		fmt.Fprintln(t.stderr, "the sweep is unfinished; the same command continues it")
 	}
 	return errors.Join(err, outError(store.Save()))
 }

@@ -176,7 +176,9 @@ func (o Options) findFailures(ctx context.Context, t *testing.T) []failure {
 		return rerun{seed, knownID}.command(t.Name())
 	}}
 	total, failures, err := o.sweep(ctx, announcer.Update)
-	if err != nil {
+	if limit, ok := errors.AsType[*sweep.LimitError](err); ok {
+		t.Errorf("%v\nto run seed %d alone: %s", err, limit.Seeds.From, rerun{seed: limit.Seeds.From}.command(t.Name()))
+	} else if err != nil {
 		t.Error(err)
 	}
 	if names := total.NotInjected(); names != nil {

@@ -147,7 +147,7 @@ func runAll(ctx context.Context, o Options, jobs []job) ([]measurement, error) {
 			for i, ok := take(); ok && working.Err() == nil; i, ok = take() {
 				results[i], err = jobs[i].runOn(r)
 				if err := cmp.Or(r.Err(), err); err != nil {
-					return err
+					return fmt.Errorf("%w (in seed %d of %s)", err, jobs[i].Seed, jobs[i].Outage)
 				}
 				finish(&results[i])
 			}

@@ -50,7 +50,7 @@ func (a *Announcer) Update(total *sweep.Total) {
 // Findings announces each failing finding that has not been announced yet.
 func (a *Announcer) Findings(findings []sweep.Finding) {
 	for _, f := range findings {
-		if slices.Contains(a.announced, f.ID) || !f.Fails() {
+		if slices.Contains(a.announced, f.ID) || !f.Fails() || f.IsLimit() {
 			continue
 		}
 		where := "a replay file" // The file may get deleted, so announce again if a seed hits the finding.
@@ -64,6 +64,9 @@ func (a *Announcer) Findings(findings []sweep.Finding) {
 			command = a.Command(f.Example.Seed, "")
 		}
 		a.Found(f.ID, where, command)
+		if f.SeedOnly {
+			fmt.Fprintln(a.Out, "   ", seedOnlyNote)
+		}
 	}
 }
 

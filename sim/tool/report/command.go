@@ -42,7 +42,19 @@ func SeedCommand(seed uint64, s sim.Spec, flags ...string) string {
 	if scenario.ForSeed(s, seed) == scenario.ForSeed(mix, seed) {
 		s = mix
 	}
-	return runCommand(strconv.FormatUint(seed, 10), s, flags...)
+	return specCommand([]string{"run", strconv.FormatUint(seed, 10)}, s, flags...)
+}
+
+// LimitCommand returns the command that repeats the runs that a limit interrupted in the sweep t.
+func LimitCommand(e *sweep.LimitError, t *sweep.Total) string {
+	known := KnownFlag(t.Known)
+	switch {
+	case e.File != "":
+		return ReplayCommand(e.File, t.Spec, known...)
+	case e.Seeds.Len() == 1:
+		return SeedCommand(e.Seeds.From, t.Spec, known...)
+	}
+	return specCommand([]string{"sweep", "--seeds", e.Seeds.String()}, t.Spec, known...)
 }
 
 // ResultCommand returns a command that reproduces r from its seed. The command includes --known if the run needs it,
@@ -64,7 +76,7 @@ func ReplayCommand(file string, s sim.Spec, flags ...string) string {
 	if _, err := sweep.ParseNumber(file); err == nil || strings.HasPrefix(file, "-") { // It looks like a seed or a flag.
 		file = "./" + file
 	}
-	return runCommand(file, s.OnlyClient(), flags...)
+	return specCommand([]string{"run", file}, s.OnlyClient(), flags...)
 }
 
 // KnownFlag returns the arguments that pass a list of known violations to ticketsim, or nil if the list is empty.
@@ -75,8 +87,8 @@ func KnownFlag(known spec.Known) []string {
 	return []string{"--known", string(known)}
 }
 
-func runCommand(target string, s sim.Spec, flags ...string) string {
-	args := []string{"run", target}
+// specCommand returns a command that consists of args, the flags for s, and any extra flags.
+func specCommand(args []string, s sim.Spec, flags ...string) string {
 	for _, setting := range s.Settings() {
 		args = append(args, "--"+setting.Name, setting.Value)
 	}

@@ -92,11 +92,18 @@ func commandBlock(f *sweep.Finding) string {
 	if f.Command == "" {
 		return ""
 	}
-	text := "To reproduce it with the same code:\n\n```sh\n" + f.Command + "\n```\n"
-	if f.ReplayFile != "" && !showsFile(f) {
-		text += "\nThe same run is saved in " + escapeMarkdown(f.ReplayFile) + ".\n"
+	const (
+		reproduce = "To reproduce it with the same code:"
+		block     = "%s\n\n```sh\n%s\n```\n"
+	)
+	switch {
+	case f.Runs > 0 && showsFile(f): // The reader may not have the file, or may have copied it to another path.
+		return fmt.Sprintf(block+"\n"+block,
+			reproduce, ResultCommand(&f.Example), "To repeat the earlier finding's run, which is shown here:", f.Command)
+	case f.Runs > 0 && f.ReplayFile != "":
+		return fmt.Sprintf(block+"\nIts replay file is %s.\n", reproduce, f.Command, escapeMarkdown(f.ReplayFile))
 	}
-	return text
+	return fmt.Sprintf(block, reproduce, f.Command)
 }
 
 // escapeMarkdown joins text into a single line and escapes Markdown syntax.

@@ -177,7 +177,7 @@ func (r *Report) addHistory(s *sweep.Result) {
 
 	n.Commits = addOnce(n.Commits, s.Commit)
 	for _, f := range sweep.Findings(s) {
-		if f.Fails() {
+		if f.Fails() && !f.IsLimit() {
 			n.Findings = addOnce(n.Findings, f.ID)
 		}
 	}

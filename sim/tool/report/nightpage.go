@@ -88,10 +88,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		violated, _ := property.Find(f.Example.Property)
 		row := findingRow{
 			Finding: &f, Title: title(&f), Rule: violated.Statement, Fails: f.Fails(), File: fileText(&f),
-			Steps: f.Shown().Step, Evidence: f.Shown().Evidence,
-		}
-		if text := shrunkText(&f); text != "" {
-			row.Evidence = append(slices.Clip(row.Evidence), text)
+			Steps: f.Shown().Step, Evidence: slices.Concat(f.Shown().Evidence, fileNotes(&f)),
 		}
 		if row.Fails {
 			row.Found = r.foundText(&f)
@@ -133,14 +130,17 @@ func (r *Report) foundText(f *sweep.Finding) string {
 	return headline(f) + "."
 }
 
-// explain returns the page of the run in a finding's replay file. It returns nil if r.Session cannot run the file, or
-// does not get the run that the finding describes, which can happen if the sweep used a different build.
+// explain returns the page of the run that illustrates a finding. It returns nil if r.Session cannot run the finding's
+// replay file, or does not get the run that the finding describes, as can happen with a different build.
 func (r *Report) explain(f *sweep.Finding) *Run {
 	file, err := replay.Load(f.ReplayFile)
 	if err != nil || !f.Fails() || !r.Session.CanRun(file.Spec) {
 		return nil
 	}
 	r.Session.Known = f.ReplayKnown
+	if f.Runs > 0 && f.Recorded == nil { // Until the file is shrunk, it holds the first example, not the simplest.
+		file, r.Session.Known = replay.OfSeed(&f.Example), f.Example.Known
+	}
 	again := r.Session.Replay(file, false) // Perhaps only one of the file's fuzzed runs fails.
 	got, want := &again.Result, f.Shown()
 	isSame := got.Step == want.Step && got.At == want.At || property.NeedsRepeat(want.Property)

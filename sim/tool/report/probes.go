@@ -41,7 +41,7 @@ func probeCommand(t *sweep.Total, seed string) string {
 	if s.Scenario == spec.Mix {
 		s.Scenario = ""
 	}
-	return runCommand(seed, s, append(KnownFlag(t.Known), "--trace")...)
+	return specCommand([]string{"run", seed}, s, append(KnownFlag(t.Known), "--trace")...)
 }
 
 // A probeRun is the page's description of the shortest run that hit a probe.

@@ -127,6 +127,26 @@ func TestCommandsKeepTheScenario(t *testing.T) {
 	require.Regexp(t, "^found values .*"+want+".*\nfound match .*"+want, announced.String())
 }
 
+func TestLimitIsNotAnnouncedOrRemembered(t *testing.T) {
+	result := &sweep.Result{}
+	result.Findings = []sweep.Finding{{ID: "steps", Runs: 1, Example: sim.Result{Verdict: sim.Unknown}}}
+	var announced strings.Builder
+	(&Announcer{Out: &announced}).Update(&result.Total)
+	require.Empty(t, announced.String())
+
+	var r Report
+	r.addHistory(result)
+	require.Empty(t, r.History[0].Findings)
+}
+
+func TestFileWithOnlyASeedIsPointedOut(t *testing.T) {
+	f := sweep.Finding{Runs: 1, SeedOnly: true}
+	var announced strings.Builder
+	(&Announcer{Out: &announced}).Findings([]sweep.Finding{f})
+	require.Contains(t, announced.String(), "valid only for this code")
+	require.Contains(t, details(&f), "valid only for this code")
+}
+
 func TestScenarioRowsAreCounts(t *testing.T) {
 	total, err := sweep.Run(t.Context(), sweep.Options{Spec: sim.Spec{Ops: 4}, Seeds: sweep.Range{To: 30}, Workers: 1})
 	require.NoError(t, err)

@@ -40,13 +40,18 @@ func ShrunkText(steps int64, scenario string, r *sim.Result) string {
 	return text
 }
 
-// shrunkText returns the [ShrunkText] of f's example, or "" if it was not shrunk.
-func shrunkText(f *sweep.Finding) string {
-	if !f.Shrunk {
-		return ""
+// fileNotes returns the lines that say how f's example was shrunk and saved, if there is anything to say.
+func fileNotes(f *sweep.Finding) (lines []string) {
+	if f.Shrunk {
+		lines = append(lines, ShrunkText(f.Example.Step, f.Example.Scenario, f.Recorded))
 	}
-	return ShrunkText(f.Example.Step, f.Example.Scenario, f.Recorded)
+	if f.SeedOnly {
+		lines = append(lines, seedOnlyNote)
+	}
+	return lines
 }
+
+const seedOnlyNote = "its replay file stores only a seed, and is valid only for this code"
 
 // logText formats the lines of [sim.Result.Log] with their step numbers. It is used when there is no timeline to show.
 func logText(r *sim.Result) (text string) {
@@ -59,25 +64,10 @@ func logText(r *sim.Result) (text string) {
 	return text
 }
 
-// SeedOnlyText explains why the replay file f stores only a seed instead of the run's random draws.
-func SeedOnlyText(f *replay.File) string {
-	reason := "the run is too long to record"
-	switch {
-	case property.NeedsRepeat(f.Property):
-		reason = "the run is not deterministic"
-	case f.Property == property.AdapterError:
-		reason = "an adapter error cut the run short"
-	}
-	return reason + ", so the file stores only its seed, which is tied to this code version"
-}
-
 // Comment is a [sweep.CommentFunc]. It returns the timeline of f, followed by the description of its result.
 func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
-	switch {
-	case res.Crashed(): // Recording a timeline would repeat the crash, which can take seconds.
+	if res.Crashed() || f.Seeded { // Recording a timeline would repeat a crash or a very long run, which takes seconds.
 		return Describe(res) + logText(res)
-	case f.Seeded:
-		return SeedOnlyText(f) + "\n" + Describe(res) + logText(res)
 	}
 	return timeline.Of(s, f).Text() + Describe(res)
 }
@@ -146,8 +136,8 @@ func details(f *sweep.Finding) string {
 		return fileText(f) + "\n"
 	}
 	text := Describe(f.Shown()) + logText(f.Shown())
-	if shrunk := shrunkText(f); shrunk != "" {
-		text += trace.WrapNarrow("    "+shrunk, 8)
+	for _, note := range fileNotes(f) {
+		text += trace.WrapNarrow("    "+note, 8)
 	}
 	if f.Runs == 0 {
 		text += "    its ID is " + f.ID + "\n" // The summary lists only the IDs that seeds hit.

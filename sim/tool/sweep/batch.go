@@ -87,7 +87,7 @@ func (w *batchRunner) close() {
 }
 
 // run runs a batch and then reruns its findings to confirm them. If a seed crashes the worker process, run stops after
-// that seed. Any returned error wraps ErrWorker, ErrDriver or a host.Limit. The sum is valid even if there is an error.
+// that seed. Any returned error wraps ErrWorker or ErrDriver, or is a [LimitError]. The sum is valid even then.
 func (w *batchRunner) run(b batch) (sum Sum, err error) {
 	crashed := false
 	switch {
@@ -103,7 +103,7 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 	}
 	w.examineFindings(&sum)
 	if limit := w.primary.Err(); limit != nil {
-		return Sum{}, limit
+		return Sum{}, limitInSeeds(limit, b.Seeds)
 	}
 	return sum, err
 }
@@ -146,7 +146,8 @@ func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 	// If every seed passed this time, report the crash as an error. Otherwise assume that a failing seed caused it.
 	// That seed's result may not show the crash, because an earlier failed check takes precedence.
 	if err == nil && sum.Failed() == 0 {
-		return Sum{}, false, fmt.Errorf("%w on seeds %v, but %w: %s", ErrWorker, b.Seeds, ErrUnrepeatable, crash)
+		return Sum{}, false, fmt.Errorf("%w on seeds %v, but the crash did not recur when the seeds were rerun: %s",
+			ErrWorker, b.Seeds, crash)
 	}
 	return sum, true, err
 }

@@ -2,15 +2,11 @@ package sweep
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"hash/crc32"
-	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -19,12 +15,7 @@ import (
 	"ticketing/sim/tool/replay"
 )
 
-const (
-	replayExt = ".replay"
-
-	savedBytesMax = 1 << 20 // larger recordings are saved as just a seed
-	filesPerIDMax = 16      // maximum number of files per failure ID in a directory
-)
+const replayExt = ".replay"
 
 // A CommentFunc returns the comment for a replay file, given the result of its run. It must be safe for concurrent use.
 // Most callers use report.Comment.
@@ -32,9 +23,10 @@ type CommentFunc func(*Session, *replay.File, *sim.Result) string
 
 // A savedFile is a replay file that reproduces a failure.
 type savedFile struct {
-	name  string
-	known spec.Known  // see Finding.ReplayKnown
-	run   *sim.Result // see Finding.Recorded
+	name     string
+	known    spec.Known  // see Finding.ReplayKnown
+	run      *sim.Result // see Finding.Recorded; nil if the file holds the run of one of this sweep's seeds
+	seedOnly bool
 }
 
 // Replay runs every replay file in the directory and saves the outcomes in the Result. Any other failure that turns up
@@ -44,7 +36,7 @@ func (s *Store) Replay(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var others []Recording
+	var others []otherFailure
 	s.result.Replayed = nil
 	for _, e := range entries {
 		if filepath.Ext(e.Name()) != replayExt || ctx.Err() != nil {
@@ -52,20 +44,28 @@ func (s *Store) Replay(ctx context.Context) error {
 		}
 		f, found := s.runFile(e.Name())
 		if err := s.session.Err(); err != nil {
-			return err
+			return limitInFile(err, s.path(e.Name()))
 		}
 		s.result.Replayed = append(s.result.Replayed, f)
-		others = append(others, found...)
+		for _, run := range found {
+			others = append(others, otherFailure{run, e.Name()})
+		}
 		if err := s.Save(); err != nil {
 			return err
 		}
 	}
 
-	for _, run := range others {
-		if _, hasFile := s.files[run.Result.ID()]; hasFile {
+	for _, other := range others {
+		if _, hasFile := s.files[other.Result.ID()]; hasFile {
 			continue
 		}
-		if err := s.saveOther(run); err != nil {
+		if err := s.saveOther(other); err != nil {
+			return limitInFile(err, s.path(other.foundIn))
+		}
+	}
+	// A continued sweep may have been killed before it saved a file. Only a complete replay shows which are missing.
+	if ctx.Err() == nil {
+		if err := s.saveFindings(); err != nil {
 			return err
 		}
 	}
@@ -103,8 +103,13 @@ func (s *Store) runFile(name string) (f Finding, others []Recording) {
 		// Use the recorded failure as the example, since a passing result would not show what was fixed.
 		r.Result = sim.Result{Spec: file.Spec, Verdict: file.Verdict, Property: file.Property, Symptom: file.Symptom}
 	case file.Expects(r.Result):
-		s.files[r.Result.ID()] = savedFile{name, f.ReplayKnown, abridge(r.Result)}
+		saved := savedFile{name: name, known: f.ReplayKnown, seedOnly: file.Seeded}
+		if !slices.Contains(s.result.Written, name) {
+			saved.run = abridge(r.Result)
+		}
+		s.files[r.Result.ID()] = saved
 	}
+	f.SeedOnly = file.Seeded
 	f.setExample(&r.Result)
 	if r.Result.Verdict == sim.Pass { // There is no failure ID.
 		f.ID = name
@@ -112,52 +117,105 @@ func (s *Store) runFile(name string) (f Finding, others []Recording) {
 	return f, r.Others
 }
 
-// saveOther saves a failure that was found while checking an earlier finding.
-func (s *Store) saveOther(run Recording) error {
-	name := s.newFileName(&run.Result)
-	if name == "" {
-		return fmt.Errorf("%s: cannot save a run that fails with %s: delete some of the %d files with that ID",
-			s.result.Dir, run.Result.ID(), filesPerIDMax)
-	}
-	f := Finding{ReplayFile: name, ReplayKnown: run.Result.Known, Replay: StillFails}
-	f.Note = "found while checking an earlier finding"
-	f.setExample(&run.Result)
-	s.result.Replayed = append(s.result.Replayed, f)
-	s.files[f.ID] = savedFile{name, f.ReplayKnown, abridge(run.Result)}
-
-	session := s.session.fresh()
-	defer session.Close()
-	return s.saveRun(session, name, run, "")
+// An otherFailure is one of the [Replayed.Others] of the named replay file.
+type otherFailure struct {
+	Recording
+	foundIn string
 }
 
-// saveSeeds makes sure that a replay file reproduces each of the seeds' findings, and stores its name in the finding. A
-// finding gets no file if it is not [Reproducible] or the directory already contains filesPerIDMax files with its ID.
-//
-// Until the file is shrunk, it contains only the seed of the finding's current example. That is cheap to save, and
-// preserves the finding if the sweep is killed.
-func (s *Store) saveSeeds() error {
+// saveOther adds a finding for a failure that was found while checking an earlier finding, and saves its run.
+func (s *Store) saveOther(other otherFailure) error {
+	f := Finding{ReplayFile: other.foundIn, ReplayKnown: s.session.Known, Replay: FailsDifferently}
+	f.Note = "found while checking an earlier finding"
+	f.setExample(&other.Result)
+
+	// A fuzzed run has no seed. If its recording does not fail like it, only the earlier file leads to the failure.
+	if other.File.Expects(other.Result) {
+		f.ReplayFile, f.ReplayKnown, f.Replay = s.newFileName(&other.Result), other.Result.Known, StillFails
+		f.SeedOnly = other.File.Seeded
+		session := s.session.fresh()
+		defer session.Close()
+		if err := s.saveRun(session, f.ReplayFile, other.Recording, ""); err != nil {
+			return err
+		}
+		s.files[f.ID] = savedFile{f.ReplayFile, f.ReplayKnown, abridge(other.Result), f.SeedOnly}
+	}
+	s.result.Replayed = append(s.result.Replayed, f)
+	return nil
+}
+
+// saveFindings makes sure that a replay file reproduces each of the seeds' findings, and stores its name in the
+// finding. A finding gets no file if it is a limit or is not [Reproducible].
+func (s *Store) saveFindings() error {
 	s.result.Findings = slices.Clone(s.result.Findings) // The running sweep owns the original.
-	for i := range s.result.Findings {
-		f := &s.result.Findings[i]
-		saved, ok := s.files[f.ID]
-		if !ok && Reproducible(&f.Example) {
-			saved.name = s.newFileName(&f.Example)
+	findings := s.result.Findings
+	for i := range findings {
+		s.link(&findings[i])
+	}
+	for i, f := range findings {
+		if f.ReplayFile != "" || f.IsLimit() || !Reproducible(&f.Example) {
+			continue
 		}
-		if s.isUnshrunk(saved.name) {
-			file := replay.OfSeed(&f.Example)
-			file.Build = s.result.Build
-			if err := file.Save(s.path(saved.name)); err != nil {
-				return err
-			}
-			saved.known, saved.run = f.Example.Known, nil
-			s.files[f.ID] = saved
+		if err := s.saveExample(&findings[i]); err != nil {
+			return limitInSeeds(err, f.seeds())
 		}
-		f.ReplayFile, f.ReplayKnown, f.Recorded, f.Shrunk = saved.name, saved.known, saved.run, false
 	}
 	return nil
 }
 
-// newFileName returns an unused file name for failure r, or "" if all names are taken.
+// link describes in f the file that reproduces it. If there is no such file, f.ReplayFile becomes empty.
+func (s *Store) link(f *Finding) {
+	saved := s.files[f.ID]
+	if !exists(s.path(saved.name)) {
+		saved = savedFile{}
+	}
+	f.ReplayFile, f.ReplayKnown, f.Recorded, f.SeedOnly = saved.name, saved.known, saved.run, saved.seedOnly
+	f.Shrunk = false
+}
+
+// saveExample records f's example and saves it in a new file.
+func (s *Store) saveExample(f *Finding) error {
+	// Claim the name first. If the sweep is killed just after writing the file, its continuation may still shrink it.
+	f.ReplayFile = s.newFileName(&f.Example)
+	if !slices.Contains(s.result.Written, f.ReplayFile) {
+		s.result.Written = append(s.result.Written, f.ReplayFile)
+	}
+	if err := s.Save(); err != nil {
+		return err
+	}
+
+	session := s.sessionFor(f)
+	defer session.Close()
+	run, note := recordExample(session, f)
+	if err := s.saveRun(session, f.ReplayFile, run, note); err != nil {
+		return err
+	}
+	s.files[f.ID] = savedFile{name: f.ReplayFile, known: run.Result.Known, seedOnly: run.File.Seeded}
+	s.link(f)
+	return nil
+}
+
+// sessionFor returns a new session for the runs of f's example. The caller must close it.
+func (s *Store) sessionFor(f *Finding) *Session {
+	session := s.session.fresh()
+	session.Known = f.Example.Known // The finding's command lists only these, and must shrink to the same run.
+	return session
+}
+
+// recordExample records f's example. If the file can hold only the seed, the note says why.
+func recordExample(session *Session, f *Finding) (run Recording, note string) {
+	const consequence = ", so the file stores only its seed, which is valid only for this code"
+	file, res, _ := replay.Record(session, f.Example.Seed, ConfigOf(&f.Example)) // The Spec is valid.
+	switch {
+	case res.ID() != f.ID:
+		return Recording{f.Example, replay.OfSeed(&f.Example)}, "the recording ended with " + res.ID() + consequence
+	case file.Seeded:
+		return Recording{res, file}, "the run is too long to record" + consequence
+	}
+	return Recording{res, file}, ""
+}
+
+// newFileName returns an unused file name for failure r.
 //
 // File names are derived from the failure ID, so a failure has the same file name in every directory. If the name is
 // taken by an older file that now passes, the new file gets a numeric suffix. We keep the older file because it may be
@@ -166,9 +224,6 @@ func (s *Store) newFileName(r *sim.Result) (name string) {
 	stem := fmt.Sprintf("%s-%08x", r.Property, crc32.ChecksumIEEE([]byte(r.ID())))
 	name = stem + replayExt
 	for number := 2; exists(s.path(name)); number++ {
-		if number > filesPerIDMax {
-			return ""
-		}
 		name = fmt.Sprintf("%s-%d%s", stem, number, replayExt)
 	}
 	return name
@@ -176,78 +231,57 @@ func (s *Store) newFileName(r *sim.Result) (name string) {
 
 func (s *Store) path(name string) string { return filepath.Join(s.result.Dir, name) }
 
-// isUnshrunk reports whether the named replay file is missing or contains only a seed, so that the Store may replace
-// it. It returns false for the empty name, which means that the finding has no file.
-func (s *Store) isUnshrunk(name string) bool {
-	if name == "" {
-		return false
-	}
-	file, err := replay.Load(s.path(name))
-	if err != nil {
-		return errors.Is(err, fs.ErrNotExist)
-	}
-	return file.Seeded
-}
-
-// Shrink replaces the seed-only replay files of the sweep's findings with shrunk runs, working on up to the given
-// number of findings concurrently. If ctx is done, the remaining files keep their seeds.
+// Shrink replaces the replay files that this sweep wrote with shrunk runs, working on up to the given number of
+// findings concurrently. Call it once the sweep has run all its seeds. If ctx is done, the remaining files stay as they
+// are.
 func (s *Store) Shrink(ctx context.Context, workers int) error {
-	s.savedAt = time.Time{} // Force a checkpoint, because shrinking can take minutes.
-	if err := s.Checkpoint(); err != nil {
+	if err := s.Save(); err != nil { // Shrinking can take minutes.
 		return err
 	}
-	byFile := map[string]*Finding{}
-	for i, f := range s.result.Replayed { // An interrupted sweep may have left a seed behind.
-		if f.Replay == StillFails {
-			byFile[f.ReplayFile] = &s.result.Replayed[i]
-		}
-	}
-	for i, f := range s.result.Findings {
-		byFile[f.ReplayFile] = &s.result.Findings[i]
-	}
-
 	var g errgroup.Group
 	g.SetLimit(max(1, workers))
-	for _, name := range slices.Sorted(maps.Keys(byFile)) {
-		g.Go(func() error { return s.saveShrunk(ctx, byFile[name]) })
+	for i, f := range s.result.Findings {
+		if slices.Contains(s.result.Written, f.ReplayFile) {
+			g.Go(func() error { return limitInSeeds(s.saveShrunk(ctx, &s.result.Findings[i]), f.seeds()) })
+		}
 	}
 	return g.Wait()
 }
 
-// saveShrunk shrinks the finding's example run and saves the result in the finding's replay file. If ctx is done, it
-// saves nothing: a partially shrunk run would prevent a retry, because the Store never replaces a file with draws.
+// saveShrunk shrinks f's example, which may be simpler than the one that was first saved. The result replaces f's
+// replay file, unless it is longer or has no draws.
 func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
-	if ctx.Err() != nil || !s.isUnshrunk(f.ReplayFile) {
+	old, err := replay.Load(s.path(f.ReplayFile))
+	if err != nil || ctx.Err() != nil { // If the user has deleted or edited the file, leave it that way.
 		return nil
 	}
-	session := s.session.fresh()
+	session := s.sessionFor(f)
 	defer session.Close()
-	session.Known = f.Example.Known // The finding's command lists only these, and must shrink to the same run.
-	file, res, err := replay.Record(session, f.Example.Seed, ConfigOf(&f.Example))
-	if err != nil {
-		return err
+	run, _ := recordExample(session, f)
+
+	// Some runs, such as crashes, cannot be shrunk. Their recording may still be shorter than the file.
+	short, end, err := session.Shrink(ctx, run.File)
+	isShrunk := err == nil
+	if isShrunk {
+		run.File, run.Result, _ = short.Replay(session, sim.Config{}) // The comment must describe the shrunk run.
 	}
-	if res.ID() != f.ID { // The client is nondeterministic, or the example is a fuzzed run.
+	switch {
+	case session.Err() != nil:
 		return session.Err()
+	case ctx.Err() != nil: // The finding's command would not shrink to the same run.
+		return nil
+	case run.File.Seeded, run.File.Step > old.Step:
+		return nil
 	}
 
-	// Some runs, such as crashes, cannot be shrunk. Save the full recording instead, if it is small enough.
-	short, end, err := session.Shrink(ctx, file)
-	isShrunk := err == nil && isSmall(short)
-	switch {
-	case isShrunk:
-		file, res, _ = short.Replay(session, sim.Config{}) // The comment must describe the shrunk run.
-	case !isSmall(file):
-		file = replay.OfSeed(&res)
+	if err := s.saveRun(session, f.ReplayFile, run, end.Note(1)); err != nil {
+		return err
 	}
-	if ctx.Err() != nil || session.Err() != nil {
-		return session.Err()
-	}
-	f.ReplayKnown = res.Known
+	f.ReplayKnown, f.SeedOnly = run.Result.Known, false
 	if isShrunk {
-		f.Recorded, f.Shrunk = abridge(res), true
+		f.Recorded, f.Shrunk = abridge(run.Result), true
 	}
-	return s.saveRun(session, f.ReplayFile, Recording{res, file}, end.Note(1))
+	return nil
 }
 
 // saveRun saves a recorded run under the given name. The note, if any, ends the file's comment.
@@ -260,6 +294,3 @@ func (s *Store) saveRun(session *Session, name string, run Recording, note strin
 	}
 	return s.whileLocked(func() error { return run.File.Save(s.path(name)) })
 }
-
-// isSmall reports whether f is small enough to be saved with its draws.
-func isSmall(f *replay.File) bool { return len(f.Text()) <= savedBytesMax }

@@ -2,11 +2,12 @@ package sweep
 
 import (
 	"context"
+	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -15,6 +16,8 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/property"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 )
 
@@ -53,7 +56,7 @@ func noComment(*Session, *replay.File, *sim.Result) string { return "" }
 
 // planned returns a new sweep of the contended Spec into dir.
 func planned(dir string, seeds Range) *Result {
-	r := NewResult(contended, "", Flags{Seeds: seeds}, "")
+	r := NewResult(contended, Flags{Seeds: seeds}, "")
 	r.Dir = dir
 	return r
 }
@@ -74,7 +77,7 @@ func (v version) sweep(t *testing.T, ctx context.Context, r *Result) []Finding {
 	defer s.Close()
 	require.NoError(t, s.Replay(t.Context()))
 	_, err := Run(t.Context(), Options{
-		Spec: r.Spec, Known: r.Known, Seeds: r.Range(), Workers: 1, Adapter: v.client,
+		Spec: r.Spec, Known: r.Known, Seeds: r.Range(), Done: r.Sum, Workers: 1, Adapter: v.client,
 		Progress: func(total *Total) error {
 			r.Sum = total.Sum
 			return s.Checkpoint()
@@ -155,46 +158,143 @@ func TestDamagedFileIsNotOfferedForReplay(t *testing.T) {
 	require.Equal(t, Unreadable, findings[1].Replay)
 }
 
-func TestFilesOfOneIDAreBounded(t *testing.T) {
-	r := planned(t.TempDir(), Range{To: 1})
-	s := correct.begin(t, r)
-	r.addResult(&sim.Result{Spec: sim.Spec{Scenario: "calm"}, Verdict: sim.Violation, Property: "match"})
-	for i := range filesPerIDMax + 1 {
-		clear(s.files) // as if all files had passed
-		require.NoError(t, s.saveSeeds())
-		require.Equal(t, i == filesPerIDMax, r.Findings[0].ReplayFile == "")
+func TestFindingGetsAFileHoweverManyHavePassed(t *testing.T) {
+	dir, found := withFinding(t)
+	fixed := &replay.File{Spec: contended, Verdict: sim.Pass, Seeded: true}
+	fixed.Ops, fixed.Callers, fixed.Clients = 2, 1, 1
+	stem := strings.TrimSuffix(found.ReplayFile, replayExt)
+	require.NoError(t, fixed.Save(found.ReplayFile))
+	for number := 2; number <= 20; number++ {
+		require.NoError(t, fixed.Save(fmt.Sprint(stem, "-", number, replayExt)))
+	}
+	require.Equal(t, stem+"-21"+replayExt, busy.night(t, t.Context(), dir, Range{To: 10})[0].ReplayFile)
+}
+
+// checkpoint runs the seeds that s's sweep lacks up to the given one, and returns the only finding in its result file.
+func (v version) checkpoint(t *testing.T, s *Store, to uint64) Finding {
+	r := s.result
+	total, err := Run(t.Context(), Options{
+		Spec: r.Spec, Seeds: Range{From: r.First, To: to}, Done: r.Sum, Workers: 1, Adapter: v.client,
+	})
+	require.NoError(t, err)
+	r.Sum = total.Sum
+	require.NoError(t, s.Checkpoint())
+	require.NoError(t, s.Save())
+
+	saved, err := ReadResult(r.Dir, s.number)
+	require.NoError(t, err)
+	require.Len(t, saved.Findings, 1)
+	return Findings(saved)[0]
+}
+
+// killed returns a sweep that saved a finding in its first seed, and was killed. A later seed fails sooner.
+func killed(t *testing.T) (r *Result, found Finding) {
+	session := NewSession(busy.client)
+	failingStep := func(seed uint64) int64 {
+		res, err := session.Run(seed, sim.Config{Spec: contended})
+		require.NoError(t, err)
+		if !res.Fails() {
+			return 0
+		}
+		return res.Step
+	}
+	first := seedtest.Find(t, 1000, "fails later than the next seed", func(seed uint64) bool {
+		next := failingStep(seed + 1)
+		return next > 0 && failingStep(seed) > next
+	})
+
+	r = planned(t.TempDir(), Range{From: first, To: first + 2})
+	s := busy.begin(t, r)
+	defer s.Close()
+	return r, busy.checkpoint(t, s, first+1)
+}
+
+func TestFindingIsRecordedOnceAndImmediately(t *testing.T) {
+	r, found := killed(t)
+	file := load(t, found.ReplayFile)
+	require.NotEmpty(t, file.Draws)
+	require.Equal(t, r.Build, file.Build)
+	require.Equal(t, StillFails, NewSession(busy.client).Replay(file, false).State)
+
+	s := busy.begin(t, planned(r.Dir, r.Flags.Seeds))
+	require.NoError(t, s.Replay(t.Context()))
+	simpler := busy.checkpoint(t, s, r.First+2)
+	require.Equal(t, r.First+1, simpler.Shown().Seed)
+	require.Equal(t, file, load(t, simpler.ReplayFile))
+}
+
+func TestOnlyTheContinuationShrinksAFile(t *testing.T) {
+	for name, c := range map[string]struct {
+		version
+		isDeleted, isShrunk bool
+	}{
+		"continuation":          {version: busy, isShrunk: true},
+		"killed before writing": {version: busy, isDeleted: true, isShrunk: true},
+		"another sweep":         {version: version{4, busy.client}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, found := killed(t)
+			before := load(t, found.ReplayFile)
+			if c.isDeleted {
+				require.NoError(t, os.Remove(found.ReplayFile))
+			}
+			findings := c.night(t, t.Context(), r.Dir, r.Flags.Seeds)
+			require.Equal(t, found.ReplayFile, findings[0].ReplayFile)
+			require.Equal(t, c.isShrunk, findings[0].Shrunk)
+
+			want := before
+			if c.isShrunk {
+				want = load(t, busy.night(t, t.Context(), t.TempDir(), r.Flags.Seeds)[0].ReplayFile)
+				require.Less(t, want.Step, before.Step)
+			}
+			require.Equal(t, want, load(t, found.ReplayFile))
+		})
 	}
 }
 
-func TestFindingIsSavedImmediately(t *testing.T) {
-	r := planned(t.TempDir(), Range{To: 10})
-	s := busy.begin(t, r)
-	require.NoError(t, s.Checkpoint())
-	total, err := Run(t.Context(), Options{Spec: r.Spec, Seeds: r.Range(), Workers: 1, Adapter: busy.client})
-	require.NoError(t, err)
-	r.Sum = total.Sum
-	s.savedAt = time.Now().Add(time.Hour)
-	require.NoError(t, s.Checkpoint())
-
-	saved, err := ReadResult(r.Dir, 1)
-	require.NoError(t, err)
-	file := load(t, Findings(saved)[0].ReplayFile)
-	require.True(t, file.Seeded)
-	require.Equal(t, r.Build, file.Build)
-	require.Equal(t, total.Findings[0].Example.Seed, file.Seed, "the file has the run that a report describes")
-	require.Equal(t, StillFails, NewSession(busy.client).Replay(file, false).State)
+func TestFileIsNeverReplacedByALongerRun(t *testing.T) {
+	r, found := killed(t)
+	short := load(t, found.ReplayFile)
+	short.Step = 1
+	require.NoError(t, short.Save(found.ReplayFile))
+	require.False(t, busy.night(t, t.Context(), r.Dir, r.Flags.Seeds)[0].Shrunk)
+	require.Equal(t, short, load(t, found.ReplayFile))
 }
 
-func TestInterruptedSweepIsShrunkByTheNext(t *testing.T) {
-	dir := t.TempDir()
-	interrupted, cancel := context.WithCancel(t.Context())
-	cancel()
-	name := busy.night(t, interrupted, dir, Range{To: 10})[0].ReplayFile
-	require.True(t, load(t, name).Seeded)
-	require.Equal(t, NotReproduced, correct.night(t, t.Context(), dir, Range{})[0].Replay)
+// saveResult adds res to a new sweep of the correct client, and returns its finding and the directory's replay files.
+func saveResult(t *testing.T, res sim.Result) (f Finding, names []string) {
+	r := planned(t.TempDir(), Range{To: 1})
+	s := correct.begin(t, r)
+	r.addResult(&res)
+	require.NoError(t, s.Checkpoint())
+	require.NoError(t, s.Shrink(t.Context(), 1))
+	names, _ = filepath.Glob(filepath.Join(r.Dir, "*"+replayExt))
+	return Findings(r)[0], names
+}
 
-	busy.night(t, t.Context(), dir, Range{}) // No seed has to hit the finding again.
-	require.False(t, load(t, name).Seeded)
+func TestRecordingThatFailsDifferentlyLeavesASeed(t *testing.T) {
+	f, _ := saveResult(t, sim.Result{Spec: contended, Verdict: sim.Violation, Property: "match"})
+	require.True(t, f.SeedOnly)
+	file := load(t, f.ReplayFile)
+	require.True(t, file.Seeded)
+	require.Equal(t, "match", file.ID())
+	require.Regexp(t, "^the recording ended with pass, .* valid only for this code", file.Comment)
+}
+
+func TestLimitGetsNoFile(t *testing.T) {
+	for _, limit := range []string{property.StepLimit, property.HistoryLimit} {
+		_, names := saveResult(t, sim.Result{Spec: contended, Verdict: sim.Unknown, Property: limit})
+		require.Empty(t, names)
+	}
+}
+
+func TestFuzzedRunWithoutARecordingKeepsTheEarlierFile(t *testing.T) {
+	r := planned(t.TempDir(), Range{})
+	failure := sim.Result{Spec: contended, Verdict: sim.Violation, Property: "match"}
+	passing := &replay.File{Spec: contended, Verdict: sim.Pass}
+	require.NoError(t, correct.begin(t, r).saveOther(otherFailure{Recording{failure, passing}, "earlier.replay"}))
+	require.True(t, r.Replayed[0].Fails())
+	require.Equal(t, "earlier.replay", r.Replayed[0].ReplayFile)
 }
 
 func TestRanking(t *testing.T) {

@@ -23,9 +23,10 @@ type Finding struct {
 	Example      sim.Result        `json:"example"`                 // the simplest failing run, or ReplayFile's run
 	ReplayFile   string            `json:"replay_file,omitempty"`   // path to the replay file, if any
 	ReplayKnown  spec.Known        `json:"replay_known,omitempty"`  // the known violations that precede its failure
+	SeedOnly     bool              `json:"seed_only,omitempty"`     // ReplayFile has no draws; see [replay.File.Seeded]
 
-	// Recorded is the run in ReplayFile, if it differs from Example. If Shrunk is set, it is the result of shrinking
-	// Example. Otherwise the file comes from an earlier sweep.
+	// Recorded is the run in ReplayFile, unless that is the unshrunk run of one of the sweep's seeds. If Shrunk is set,
+	// it is the result of shrinking Example. Otherwise the file comes from an earlier sweep or a fuzzed run.
 	Recorded *sim.Result `json:"recorded,omitempty"`
 	Shrunk   bool        `json:"shrunk,omitempty"`
 
@@ -45,6 +46,13 @@ type Finding struct {
 
 // Fails reports whether the failure still occurs.
 func (f *Finding) Fails() bool { return f.Runs > 0 || f.Replay.Fails() }
+
+// IsLimit reports whether the example reached a limit of the simulator. That says nothing about the client, so it makes
+// only its own sweep inconclusive: it gets no replay file, is not announced, and does not count as a finding.
+func (f *Finding) IsLimit() bool { return f.Example.Verdict == sim.Unknown }
+
+// seeds returns the range that contains only the example's seed.
+func (f *Finding) seeds() Range { return Range{From: f.Example.Seed, To: f.Example.Seed + 1} }
 
 // Shown returns the run that reports use to illustrate f.
 func (f *Finding) Shown() *sim.Result { return cmp.Or(f.Recorded, &f.Example) }
@@ -106,10 +114,10 @@ func (s *Sum) addFindings(findings ...Finding) {
 	}
 }
 
-// NumFindings returns the number of findings, not counting those with the verdict [sim.Unknown].
+// NumFindings returns the number of findings, not counting limits.
 func (s *Sum) NumFindings() (n int) {
 	for _, f := range s.Findings {
-		if f.Example.Verdict != sim.Unknown {
+		if !f.IsLimit() {
 			n++
 		}
 	}

@@ -38,7 +38,7 @@ func (c starved) CopyFrom(src adapter.Client) { c.Client.CopyFrom(src.(starved).
 func sweepInto(t *testing.T, dir string, a *adapter.Adapter) (*sweep.Result, error) {
 	spec := contended
 	spec.Clients = 1
-	r := sweep.NewResult(spec, "", sweep.Flags{Seeds: sweep.Range{To: 3}}, "")
+	r := sweep.NewResult(spec, sweep.Flags{Seeds: sweep.Range{To: 3}}, "")
 	r.Dir = dir
 	store, err := sweep.OpenStore(r)
 	require.NoError(t, err)
@@ -80,6 +80,7 @@ func TestLimitInAnyRunLeavesNoTrace(t *testing.T) {
 				}
 				if err != nil {
 					require.ErrorIs(t, err, host.Descriptors)
+					require.Regexp(t, `\(in (seed [0-2]|.*\.replay)\)$`, err)
 					limits++
 					continue
 				}

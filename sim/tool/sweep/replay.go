@@ -203,7 +203,7 @@ func (x *search) run() (failure *Replayed) {
 
 		switch {
 		case !res.Fails():
-		case res.Verdict == sim.Unknown: // A limit is not a bug. Most often, the run went well past the recorded failure.
+		case res.Verdict == sim.Unknown: // A limit is not a bug. Usually the run went far past the recorded failure.
 		case x.failsFile(&res):
 			run := x.record(res, c.Source)
 			failure = x.failure(run)

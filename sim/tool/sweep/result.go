@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"ticketing/sim"
-	"ticketing/sim/spec"
 )
 
 // resultsDir is the subdirectory that holds a sweep directory's result files.
@@ -36,6 +35,9 @@ type Result struct {
 	// both, the names of replay files are relative to Dir.
 	Total
 	Replayed []Finding `json:"replayed,omitempty"`
+
+	// Written names the replay files that this sweep wrote for its seeds' findings. It may replace no other file.
+	Written []string `json:"written,omitempty"`
 }
 
 // Flags select a sweep's seeds and limits. Two Results can continue or complement each other only if they have the same
@@ -57,10 +59,10 @@ type Verdict struct {
 // randomSeedsEnd bounds the seeds of a sweep with a random start, because JSON tools round larger numbers.
 const randomSeedsEnd = 1 << 53
 
-// NewResult returns the Result of a sweep that is about to begin. The caller sets its Code.
-func NewResult(s sim.Spec, known spec.Known, flags Flags, night string) *Result {
+// NewResult returns the Result of a sweep that is about to begin. The caller sets its Known and Code.
+func NewResult(s sim.Spec, flags Flags, night string) *Result {
 	r := &Result{Night: night, Flags: flags, Began: time.Now().UTC()}
-	r.Total = Total{Spec: s, Known: known, First: flags.Shard.Of(flags.Seeds).From}
+	r.Total = Total{Spec: s, First: flags.Shard.Of(flags.Seeds).From}
 	if flags.Random {
 		r.First = rand.Uint64N(randomSeedsEnd / 2)
 	}
@@ -164,7 +166,7 @@ func (r *Result) locate(f Finding) Finding {
 		f.ReplayFile = filepath.Join(r.Dir, f.ReplayFile)
 	}
 	if f.Runs > 0 && !exists(f.ReplayFile) { // The seed still reproduces the failure.
-		f.ReplayFile = ""
+		f.ReplayFile, f.SeedOnly = "", false
 		if !f.Shrunk {
 			f.Recorded = nil
 		}

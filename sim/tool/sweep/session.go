@@ -35,10 +35,6 @@ func Untestable(r *sim.Result) error {
 // ErrWorker means that a worker process failed to start, or died in a way that no seed reproduces.
 var ErrWorker = worker.ErrProcess
 
-// ErrUnrepeatable accompanies [ErrWorker] if a worker process crashed by itself, rather than failing to start. The
-// cause may be state that the client kept from earlier runs.
-var ErrUnrepeatable = errors.New("the crash did not recur when the seeds were rerun")
-
 // Defaults for [adapter.Adapter.StepCPU] and [adapter.Adapter.ShrinkSteps].
 const (
 	defaultStepCPU     = 500 * time.Millisecond

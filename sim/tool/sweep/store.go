@@ -28,8 +28,8 @@ const (
 //	DIR/sweeps/N.json    one result file for each of the latest hundred sweeps
 //
 // Replay files act as regression tests, like the corpus of go test -fuzz. They are all that carries over from one sweep
-// to the next. A new replay file contains only a seed, until [Store.Shrink] saves the shrunk run in it. After that, the
-// file is never modified or removed.
+// to the next. A finding's file has its draws from the start, and [Store.Shrink] may replace it with a shorter run. No
+// later sweep modifies or removes it.
 //
 // To run a sweep with a Store, call [OpenStore], [Store.Begin] and [Store.Replay]. Then call [Run], copying its
 // progress to the Result and calling [Store.Checkpoint]. Finally, call [Store.Shrink], set the Result's Verdict and
@@ -51,8 +51,8 @@ type Store struct {
 // OpenStore creates and locks r.Dir, and writes a result file for r, a new sweep. If another process holds the lock,
 // the error identifies that process.
 //
-// Call OpenStore before compiling or starting the client, so that a sweep that fails to start does not leave an earlier
-// sweep's verdict as the latest one.
+// Call OpenStore before reading or rejecting any other input, so that a sweep that fails to start does not leave an
+// earlier sweep's verdict as the latest one. The Result's Known and Code need not be set until [Store.Begin].
 func OpenStore(r *Result) (*Store, error) {
 	lock := flock.New(filepath.Join(r.Dir, "lock"), flock.SetPermissions(0o666))
 	s := &Store{result: r, lock: lock, files: map[string]savedFile{}}
@@ -82,17 +82,18 @@ func (s *Store) open() error {
 	if len(numbers) > 0 {
 		s.number = slices.Max(numbers)
 	}
-	if latest, err := ReadResult(r.Dir, s.number); err == nil && r.mayContinue(latest) {
-		s.unfinished = latest // Its file already shows that this sweep is unfinished.
+	// An unfinished file of this nightly run already keeps a report from passing. If it stays the latest until Begin, a
+	// mistyped command does not prevent its continuation.
+	if latest, err := ReadResult(r.Dir, s.number); err == nil && latest.Verdict == nil && latest.Night == r.Night {
+		s.unfinished = latest
 		return nil
 	}
 	return s.addFile()
 }
 
-// mayContinue reports whether r continues the sweep in latest, provided that both turn out to test the same code.
-func (r *Result) mayContinue(latest *Result) bool {
-	return latest.Verdict == nil && latest.Night == r.Night &&
-		latest.Spec == r.Spec && latest.Flags == r.Flags && latest.Known == r.Known
+// isSameSweep reports whether a and b have the same code, flags and known list.
+func isSameSweep(a, b *Result) bool {
+	return a.Code == b.Code && a.Spec == b.Spec && a.Flags == b.Flags && a.Known == b.Known
 }
 
 // lockDir locks the directory and leaves a note that tells other processes who holds the lock.
@@ -128,8 +129,8 @@ func (s *Store) addFile() error {
 	return err
 }
 
-// Begin records the Result's Code, which the caller must have set. If the directory's latest sweep is unfinished and
-// has the same code, nightly run ID, flags and known list, Begin copies its progress into the Result.
+// Begin records the Result's Code and Known, which the caller must have set. If the directory's latest sweep is
+// unfinished and has the same code, nightly run ID, flags and known list, Begin copies its progress into the Result.
 //
 // The Store runs replay files with the given client, where nil selects this module's core. The comment function
 // generates the comment at the top of each new replay file.
@@ -139,24 +140,24 @@ func (s *Store) Begin(client *adapter.Adapter, comment CommentFunc) error {
 	switch {
 	case s.unfinished == nil:
 		return s.Save()
-	case s.unfinished.Code != s.result.Code:
+	case !isSameSweep(s.unfinished, s.result):
 		return s.addFile()
 	}
 	*s.result = *s.unfinished
 	return nil
 }
 
-// Checkpoint saves the Result and a replay file for each of its findings. It does nothing unless the sweep has found
-// something new or a few seconds have passed.
+// Checkpoint saves a replay file for each new finding. It also saves the Result, if the sweep has found something new
+// or a few seconds have passed. Announce a finding only after Checkpoint has succeeded.
 func (s *Store) Checkpoint() error {
+	if err := s.saveFindings(); err != nil {
+		return err
+	}
 	failures := len(s.result.Findings) + len(s.result.NewViolations())
 	if failures == s.savedFailures && time.Since(s.savedAt) < saveInterval {
 		return nil
 	}
 	s.savedAt, s.savedFailures = time.Now(), failures
-	if err := s.whileLocked(s.saveSeeds); err != nil {
-		return err
-	}
 	return s.Save()
 }
 

@@ -26,7 +26,7 @@ func interrupted(t *testing.T) (dir string, first *Result) {
 }
 
 func timed(dir string) *Result {
-	r := NewResult(contended, "", Flags{Random: true, For: time.Hour}, "mon")
+	r := NewResult(contended, Flags{Random: true, For: time.Hour}, "mon")
 	r.Dir = dir
 	return r
 }

@@ -49,7 +49,7 @@ type Options struct {
 	Seeds       Range            // seeds to run
 	Done        Sum              // to continue an unfinished sweep, the results of its first Done.Seeds seeds
 	Workers     int              // number of concurrent simulations
-	FindingsMax int              // stop at this many findings, excluding Unknown verdicts; 0 means no limit
+	FindingsMax int              // stop at this many findings ([Sum.NumFindings]); 0 means no limit
 	Adapter     *adapter.Adapter // the client; nil means the core
 
 	// UntilFailure stops the sweep at the lowest seed that fails for any reason.
@@ -73,8 +73,8 @@ var (
 // not reported as errors.
 //
 // Run returns an error if the Spec is invalid or o.Progress fails. If it has to stop with seeds remaining, it returns
-// [ErrWorker], [ErrDriver], [ErrCrashesMax], [ErrFindingsMax] or a host.Limit. The total is valid even if the error is
-// non-nil.
+// [ErrWorker], [ErrDriver], [ErrCrashesMax], [ErrFindingsMax] or a [LimitError]. The total is valid even if the error
+// is non-nil.
 func Run(ctx context.Context, o Options) (*Total, error) {
 	session := NewSession(o.Adapter)
 	var err error
