@@ -111,7 +111,7 @@ func checkFailedShard(t *testing.T, n *node) {
 	n.kubectl("create", "job", "--from=cronjob/sweep-report", "incomplete")
 	require.Equal(t, 1, n.finish("incomplete").Failed)
 	require.Contains(t, readSoFar(n.find("incomplete-")[0].logFile), "no results for shard 3/8")
-	require.Contains(t, readSoFar(n.find("incomplete-")[0].logFile), "remove the older /findings/shard-3\n")
+	require.Contains(t, readSoFar(n.find("incomplete-")[0].logFile), "remove the older findings/shard-3\n")
 }
 
 // setFlag passes a flag of the form --name=value to a cron job's container. It replaces any earlier value, because

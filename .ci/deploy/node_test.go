@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -28,9 +29,9 @@ type pod struct {
 	Spec struct {
 		SecurityContext struct{ RunAsUser int }
 		Containers      []struct {
-			Image string
-			Args  []string
-			Env   []struct {
+			Image, WorkingDir string
+			Args              []string
+			Env               []struct {
 				Name, Value string
 				ValueFrom   struct{ FieldRef struct{ FieldPath string } }
 			}
@@ -119,7 +120,7 @@ func (n *node) startContainer(p *pod) {
 	require.Contains(n.t, n.images, spec.Image)
 
 	sandbox := []string{"--unshare-all", "--as-pid-1", "--die-with-parent", "--info-fd", "3",
-		"--uid", fmt.Sprint(p.Spec.SecurityContext.RunAsUser)}
+		"--uid", fmt.Sprint(p.Spec.SecurityContext.RunAsUser), "--chdir", cmp.Or(spec.WorkingDir, "/")}
 	cmd := exec.Command("bwrap", slices.Concat(sandbox, n.mounts(p), n.images[spec.Image].entrypoint)...)
 	cmd.Env = []string{"HOME=/", "GOMAXPROCS=1"} // the pods share one machine
 	cmd.Env = append(cmd.Env, n.images[spec.Image].env...)

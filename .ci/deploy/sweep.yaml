@@ -68,7 +68,8 @@ spec:
           containers:
             - name: ticketsim
               image: ticketing/ticketsim:dev
-              args: [report, /findings]
+              workingDir: /
+              args: [report, findings] # a relative path, so that the report's commands also work on a downloaded copy
               resources:
                 limits: {cpu: "1", memory: 2Gi}
               securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
