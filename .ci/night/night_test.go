@@ -12,13 +12,20 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
 )
 
-// newCopy returns a copy of the repository.
+// needsBuild skips a test that builds ticketsim if -short is set, as it is in .ci/run.
+func needsBuild(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds ticketsim")
+	}
+}
+
+// newCopy returns a copy of the repository, in which the script will build ticketsim.
 func newCopy(t *testing.T) string {
+	needsBuild(t)
 	repo := t.TempDir()
 	require.NoError(t, os.CopyFS(repo, os.DirFS("../..")))
 	require.NoError(t, os.RemoveAll(filepath.Join(repo, "findings")))
@@ -154,6 +161,7 @@ func stubBuild(t *testing.T, program string) string {
 }
 
 func TestReportAfterFailedStart(t *testing.T) {
+	needsBuild(t)
 	repo, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	program, yesterday := filepath.Join(t.TempDir(), "ticketsim"), t.TempDir()
@@ -181,13 +189,8 @@ func TestReportAfterFailedStart(t *testing.T) {
 		})
 	}
 
-	requireStatus(t, 3, nightly(repo, "1s", "jobs", "report"), path, "OUT="+t.TempDir(), "JOBS=success")
-	require.NoError(t, os.CopyFS(yesterday, fstest.MapFS{
-		"steps/sweep/night": {Data: []byte("1\n")}, "steps/sweep/exit-status": {Data: []byte("0\n")},
-	}))
-	for jobs, want := range map[string]int{"success success": 0, "success cancelled": 3, "failure success": 3, "": 3} {
-		requireStatus(t, want, nightly(repo, "1s", "jobs", "report"), path, "OUT="+yesterday, "NIGHT=1", "JOBS="+jobs)
-	}
+	requireStatus(t, 3, nightly(repo, "1s", "jobs", "report"), path, "OUT="+yesterday, "NIGHT=1", "JOBS=failure")
+	requireStatus(t, 2, nightly(repo, "1s"), path, "OUT="+t.TempDir(), "DRIVER=exit 1")
 }
 
 // Outside this repository, the script writes nothing to the checkout, which may be read-only. Its files follow the
@@ -222,6 +225,55 @@ func stubTool(t *testing.T, script string) (repo string, env []string) {
 	program := filepath.Join(t.TempDir(), "ticketsim")
 	require.NoError(t, os.WriteFile(program, []byte("#!/bin/sh\n"+script), 0o755))
 	return repo, []string{stubBuild(t, program), "OUT=" + t.TempDir()}
+}
+
+// Each command's status must reach the step's file, which the report reads, and the script's own status.
+func TestEveryFailureIsPassedOn(t *testing.T) {
+	repo, env := stubTool(t, `case "$*" in $FAILING) exit "$STATUS" ;; esac`)
+	for _, c := range []struct{ failing, step string }{
+		{"sweep */shard-0", "sweep"},
+		{"sweep * --client full", "sweep"},
+		{"explore *", "explore"},
+		{"run seeds", "regressions"},
+		{"report *", "report"},
+	} {
+		for status := 1; status <= 4; status++ {
+			out := t.TempDir()
+			env := append(env, "OUT="+out, "REGRESSIONS=seeds", "FAILING="+c.failing, fmt.Sprint("STATUS=", status))
+			if c.step == "report" {
+				requireStatus(t, status, nightly(repo, "1s"), env...)
+				continue
+			}
+			requireStatus(t, status, nightly(repo, "1s", "sweep", "explore", "regressions"), env...)
+			require.Equal(t, fmt.Sprintln(status), stepStatus(t, out, c.step), c.failing)
+		}
+	}
+}
+
+// stepStatus returns the contents of a step's status file.
+func stepStatus(t *testing.T, out, step string) string {
+	text, err := os.ReadFile(filepath.Join(out, "steps", step, "exit-status"))
+	require.NoError(t, err)
+	return string(text)
+}
+
+func TestFailedBuildLeavesTheStepsUnfinished(t *testing.T) {
+	repo, env := stubTool(t, "")
+	out := t.TempDir()
+	requireStatus(t, 0, nightly(repo, "1s"), append(env, "OUT="+out)...)
+	requireStatus(t, 2, nightly(repo, "1s"), "OUT="+out, "GOFLAGS=-invalid")
+	require.Empty(t, stepStatus(t, out, "sweep"))
+	require.Empty(t, stepStatus(t, out, "explore"))
+}
+
+func TestJobsMustAllSucceed(t *testing.T) {
+	repo, env := stubTool(t, "")
+	env = append(env, "NIGHT=1")
+	requireStatus(t, 3, nightly(repo, "1s", "jobs"), append(env, "JOBS=success")...) // No job uploaded a step.
+	requireStatus(t, 0, nightly(repo, "1s", "sweep"), env...)
+	for jobs, want := range map[string]int{"success success": 0, "success cancelled": 3, "failure success": 3, "": 3} {
+		requireStatus(t, want, nightly(repo, "1s", "jobs"), append(env, "JOBS="+jobs)...)
+	}
 }
 
 func TestIgnoredSignalsStayIgnored(t *testing.T) {

@@ -16,7 +16,7 @@ jobs:
       fail-fast: false
       matrix:
         steps: # every .ci/run step
-          - format generate vet lint readme api
+          - format generate vet lint readme api night
           - test long
           - driver race sweep determinism
           - mutants porcupine
