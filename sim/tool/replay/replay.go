@@ -29,6 +29,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
@@ -48,7 +49,7 @@ type File struct {
 
 	Verdict  sim.Verdict
 	Property string // ID of the violated property; empty if the run passed
-	Symptom  string // see [sim.Result]; if empty, any symptom matches
+	Symptom  string // see [sim.Result] and [File.Expects]
 	Step     int64  // step at which the failure was detected; 0 if the run passed
 
 	Draws []choice.Draw
@@ -190,7 +191,9 @@ func (f *File) LostDraws(again *File) (names []string) {
 	return names
 }
 
-// Expects reports whether res has the recorded verdict, property and symptom.
+// Expects reports whether res has the recorded verdict and ID. As in a list of known violations, only a rule's name
+// works as a wildcard: a file that records "quiescence" does not expect "quiescence:busy-loop".
 func (f *File) Expects(res sim.Result) bool {
-	return res.Verdict == f.Verdict && res.Property == f.Property && (f.Symptom == "" || res.Symptom == f.Symptom)
+	isWildcard := f.Symptom == "" && rule.SetOf(f.Property) != 0
+	return res.Verdict == f.Verdict && res.Property == f.Property && (res.Symptom == f.Symptom || isWildcard)
 }

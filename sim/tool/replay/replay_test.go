@@ -83,6 +83,14 @@ func TestParseErrorsNameTheLine(t *testing.T) {
 	}
 }
 
+func TestOnlyARuleIsAWildcard(t *testing.T) {
+	for name, want := range map[string]bool{"match": true, "quiescence": false} {
+		f := replay.File{Verdict: sim.Violation, Property: name}
+		require.True(t, f.Expects(sim.Result{Verdict: sim.Violation, Property: name}))
+		require.Equal(t, want, f.Expects(sim.Result{Verdict: sim.Violation, Property: name, Symptom: "busy-loop"}))
+	}
+}
+
 func TestProvenanceNeverMakesAFileUnreadable(t *testing.T) {
 	want, err := replay.Parse([]byte(good))
 	require.NoError(t, err)
