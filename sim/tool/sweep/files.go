@@ -270,6 +270,8 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 		return session.Err()
 	case ctx.Err() != nil: // The finding's command would not shrink to the same run.
 		return nil
+	case run.Result.ID() != f.ID: // The client is nondeterministic.
+		return nil
 	case run.File.Seeded, run.File.Step > old.Step:
 		return nil
 	}

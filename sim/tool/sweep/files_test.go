@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -259,6 +260,30 @@ func TestFileIsNeverReplacedByALongerRun(t *testing.T) {
 	require.NoError(t, short.Save(found.ReplayFile))
 	require.False(t, busy.night(t, t.Context(), r.Dir, r.Flags.Seeds)[0].Shrunk)
 	require.Equal(t, short, load(t, found.ReplayFile))
+}
+
+// Whichever run is the first in which an intermittent bug no longer shows, the file keeps a run that failed.
+func TestShrinkingNeverSavesAPass(t *testing.T) {
+	r, found := killed(t)
+	text, err := os.ReadFile(found.ReplayFile)
+	require.NoError(t, err)
+
+	var clientsLeft atomic.Int64 // how many more clients have the bug
+	flaky := *busy.client
+	flaky.ShrinkSteps = 1
+	flaky.New = func() adapter.Client {
+		if clientsLeft.Add(-1) < 0 {
+			return correct.client.New()
+		}
+		return busy.client.New()
+	}
+	s := version{busy.source, &flaky}.begin(t, planned(r.Dir, r.Flags.Seeds))
+	for n := int64(0); n == 0 || clientsLeft.Load() < 0; n++ {
+		require.NoError(t, os.WriteFile(found.ReplayFile, text, 0o666))
+		clientsLeft.Store(n)
+		require.NoError(t, s.Shrink(t.Context(), 1))
+		require.Equal(t, found.ID, load(t, found.ReplayFile).ID(), n)
+	}
 }
 
 // saveResult adds res to a new sweep of the correct client, and returns its finding and the directory's replay files.

@@ -15,6 +15,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/host"
+	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
 )
@@ -102,6 +103,21 @@ func TestLimitInAnyRunLeavesNoTrace(t *testing.T) {
 		require.Positive(t, stops) // Some starts only scramble a copied cluster, and their errors do not matter.
 		t.Log(name, starts, stops)
 	}
+}
+
+// Store.Replay would save every one of the other failures in a file.
+func TestLimitAfterAnAcceptedFailureIsNotAnotherFailure(t *testing.T) {
+	var countdown atomic.Int64
+	countdown.Store(1)
+	a := *core.Default
+	a.New = func() adapter.Client { return starved{core.Default.New().(*core.Client), &countdown} }
+	s := sweep.NewSession(&a)
+	s.Known = "match"
+
+	r := s.Replay(&replay.File{Spec: contended, Verdict: sim.Violation, Property: "match"}, false)
+	require.Equal(t, sim.Unknown, r.Result.Verdict)
+	require.Equal(t, sweep.Accepted, r.State)
+	require.Empty(t, r.Others)
 }
 
 func replayFiles(t *testing.T, dir string) map[string]string {

@@ -105,7 +105,10 @@ func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
 		r.State = StillFails
 		return r
 	case res.Fails() && s.Known.Accepts(f.ID()):
-		r.State, r.Others = Accepted, []Recording{r.Recording}
+		r.State = Accepted
+		if res.Verdict != sim.Unknown { // A limit after the accepted failure is not another bug.
+			r.Others = []Recording{r.Recording}
+		}
 		return r
 	case res.Fails():
 		r.State = FailsDifferently
