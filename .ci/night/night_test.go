@@ -227,32 +227,67 @@ func stubTool(t *testing.T, script string) (repo string, env []string) {
 	return repo, []string{stubBuild(t, program), "OUT=" + t.TempDir()}
 }
 
-// Each command's status must reach the step's file, which the report reads, and the script's own status.
-func TestEveryFailureIsPassedOn(t *testing.T) {
-	repo, env := stubTool(t, `case "$*" in $FAILING) exit "$STATUS" ;; esac`)
-	for _, c := range []struct{ failing, step string }{
-		{"sweep */shard-0", "sweep"},
-		{"sweep * --client full", "sweep"},
-		{"explore *", "explore"},
-		{"run seeds", "regressions"},
-		{"report *", "report"},
+func TestCommands(t *testing.T) {
+	repo, env := stubTool(t, `echo "$*" | sed "s|$OUT|OUT|" >>"$OUT/commands"`)
+	for client, want := range map[string]string{
+		"": `sweep --for 750ms --night 1 --out OUT/shard-0 --known cancel
+sweep --for 250ms --night 1 --out OUT/full-shard-0 --client full --known cancel
+explore --all --stats --out OUT/steps/explore
+run seeds --known cancel
+report OUT --night 1
+`,
+		"./a": `sweep --for 1s --night 1 --out OUT/a-\d+-shard-0 --client ./a --known cancel
+run seeds --client ./a --known cancel
+report OUT --night 1 --client ./a
+`,
 	} {
-		for status := 1; status <= 4; status++ {
-			out := t.TempDir()
-			env := append(env, "OUT="+out, "REGRESSIONS=seeds", "FAILING="+c.failing, fmt.Sprint("STATUS=", status))
-			if c.step == "report" {
-				requireStatus(t, status, nightly(repo, "1s"), env...)
-				continue
-			}
-			requireStatus(t, status, nightly(repo, "1s", "sweep", "explore", "regressions"), env...)
-			require.Equal(t, fmt.Sprintln(status), stepStatus(t, out, c.step), c.failing)
-		}
+		out := t.TempDir()
+		requireStatus(t, 0, nightly(repo, "1s"),
+			append(env, "OUT="+out, "NIGHT=1", "KNOWN=cancel", "REGRESSIONS=seeds", "CLIENT="+client)...)
+		commands, err := os.ReadFile(filepath.Join(out, "commands"))
+		require.NoError(t, err)
+		require.Regexp(t, "^"+want+"$", string(commands))
 	}
 }
 
-// stepStatus returns the contents of a step's status file.
+// Each command's status must reach the step's file, which the report reads. Without a report, the script returns it.
+func TestEveryFailureIsPassedOn(t *testing.T) {
+	repo, env := stubTool(t, `case "$*" in $FAILING) exit "$STATUS" ;; esac`)
+	for i, c := range []struct{ failing, step, driver string }{
+		{"sweep */shard-0", "sweep", ""},
+		{"sweep * --client full", "sweep", ""},
+		{"sweep *", "sweep", "a"},
+		{"explore *", "explore", ""},
+		{"run seeds", "regressions", ""},
+		{"run seeds *", "regressions", "a"},
+	} {
+		status := 1 + i%4
+		env := append(env, "REGRESSIONS=seeds", "DRIVER="+c.driver, "FAILING="+c.failing, fmt.Sprint("STATUS=", status))
+		requireStatus(t, status, nightly(repo, "1s", "sweep", "explore", "regressions"), env...)
+
+		out := t.TempDir()
+		requireStatus(t, 0, nightly(repo, "1s"), append(env, "OUT="+out)...) // The stub's report passes.
+		require.Equal(t, fmt.Sprintln(status), stepStatus(t, out, c.step), c.failing)
+	}
+	for status := 1; status <= 4; status++ {
+		requireStatus(t, status, nightly(repo, "1s"), append(env, "FAILING=report *", fmt.Sprint("STATUS=", status))...)
+	}
+}
+
+// Even if the command that a signal reaches exits with status 0, the nightly run has not passed.
+func TestSignalFailsTheRun(t *testing.T) {
+	repo, env := stubTool(t, `trap 'exit 0' TERM; kill $PPID; while sleep 0.01; do :; done`)
+	out := t.TempDir()
+	requireStatus(t, 143, nightly(repo, "1s", "explore", "sweep", "report"), append(env, "OUT="+out)...)
+	require.Equal(t, "143\n", stepStatus(t, out, "explore"))
+	require.Empty(t, stepStatus(t, out, "sweep"))
+}
+
+// stepStatus returns the contents of a step's status file, whichever client's name precedes the step's.
 func stepStatus(t *testing.T, out, step string) string {
-	text, err := os.ReadFile(filepath.Join(out, "steps", step, "exit-status"))
+	names, _ := filepath.Glob(filepath.Join(out, "steps", "*"+step, "exit-status"))
+	require.Len(t, names, 1)
+	text, err := os.ReadFile(names[0])
 	require.NoError(t, err)
 	return string(text)
 }
