@@ -253,6 +253,14 @@ func TestOnlyTheContinuationShrinksAFile(t *testing.T) {
 	}
 }
 
+// A continuation announces its findings before it runs a seed, and may have none left to run.
+func TestContinuationSavesAMissingFileFirst(t *testing.T) {
+	r, found := killed(t)
+	require.NoError(t, os.Remove(found.ReplayFile))
+	require.NoError(t, busy.begin(t, planned(r.Dir, r.Flags.Seeds)).Replay(t.Context()))
+	require.NotEmpty(t, load(t, found.ReplayFile).Draws)
+}
+
 func TestFileIsNeverReplacedByALongerRun(t *testing.T) {
 	r, found := killed(t)
 	short := load(t, found.ReplayFile)
