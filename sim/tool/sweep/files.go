@@ -252,7 +252,7 @@ func (s *Store) Shrink(ctx context.Context, workers int) error {
 // replay file, unless it is longer or has no draws.
 func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 	old, err := replay.Load(s.path(f.ReplayFile))
-	if err != nil || ctx.Err() != nil { // If the user has deleted or edited the file, leave it that way.
+	if err != nil || ctx.Err() != nil { // If the user has deleted or damaged the file, leave it that way.
 		return nil
 	}
 	session := s.sessionFor(f)
