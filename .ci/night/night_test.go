@@ -230,19 +230,19 @@ func stubTool(t *testing.T, script string) (repo string, env []string) {
 func TestCommands(t *testing.T) {
 	repo, env := stubTool(t, `echo "$*" | sed "s|$OUT|OUT|" >>"$OUT/commands"`)
 	for client, want := range map[string]string{
-		"": `sweep --for 750ms --night 1 --out OUT/shard-0 --known cancel
-sweep --for 250ms --night 1 --out OUT/full-shard-0 --client full --known cancel
+		"": `sweep --for 21600000ms --night 1 --out OUT/shard-0 --known cancel
+sweep --for 7200000ms --night 1 --out OUT/full-shard-0 --client full --known cancel
 explore --all --stats --out OUT/steps/explore
 run seeds --known cancel
 report OUT --night 1
 `,
-		"./a": `sweep --for 1s --night 1 --out OUT/a-\d+-shard-0 --client ./a --known cancel
+		"./a": `sweep --for 8h --night 1 --out OUT/a-\d+-shard-0 --client ./a --known cancel
 run seeds --client ./a --known cancel
 report OUT --night 1 --client ./a
 `,
 	} {
 		out := t.TempDir()
-		requireStatus(t, 0, nightly(repo, "1s"),
+		requireStatus(t, 0, nightly(repo, ""), // the default duration
 			append(env, "OUT="+out, "NIGHT=1", "KNOWN=cancel", "REGRESSIONS=seeds", "CLIENT="+client)...)
 		commands, err := os.ReadFile(filepath.Join(out, "commands"))
 		require.NoError(t, err)
