@@ -274,6 +274,18 @@ func TestEveryFailureIsPassedOn(t *testing.T) {
 	}
 }
 
+func TestShardPassesOnItsFailure(t *testing.T) {
+	repo, env := stubTool(t, "exit 1")
+	out := t.TempDir()
+	requireStatus(t, 1, nightly(repo, "1s", "sweep"), append(env, "OUT="+out, "NIGHT=1", "JOB_COMPLETION_INDEX=3")...)
+	require.Equal(t, "1\n", stepStatus(t, out, "sweep-3"))
+}
+
+func TestUnwritableResultsFailTheRun(t *testing.T) {
+	repo, env := stubTool(t, "")
+	requireStatus(t, 2, nightly(repo, "1s"), append(env, "OUT=/dev/null/findings")...)
+}
+
 // Even if the command that a signal reaches exits with status 0, the nightly run has not passed.
 func TestSignalFailsTheRun(t *testing.T) {
 	repo, env := stubTool(t, `trap 'exit 0' TERM; kill $PPID; while sleep 0.01; do :; done`)
