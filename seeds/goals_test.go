@@ -88,8 +88,10 @@ func read(e event, frame wire.Op) event {
 	return event{kind: trace.ReplyRead, frame: frame, token: e.token}
 }
 
-func closed(e event, reason trace.Reason) event {
-	return event{kind: trace.ConnClosed, conn: e.conn, reason: reason}
+func closed(e event) event { return event{kind: trace.ConnClosed, conn: e.conn} }
+
+func closedFor(e event, reason demux.Reason) event {
+	return event{kind: trace.ConnClosed, conn: e.conn, reason: reason.String()}
 }
 
 // completesRelease reports whether a caller's release returns Released in the step of reply.
@@ -118,7 +120,7 @@ func (r *run) grantedTwice(f func(e event, rest events) bool) bool {
 
 func twoRepliesForOneToken(r *run) bool {
 	return r.releasedTwice(func(e event, rest events) bool {
-		return rest.through(closed(e, 0)).has(read(e, wire.OpNotFound), read(e, wire.OpNotFound))
+		return rest.through(closed(e)).has(read(e, wire.OpNotFound), read(e, wire.OpNotFound))
 	})
 }
 
@@ -137,7 +139,7 @@ func queuesAndExpires(r *run) bool {
 func cancelAfterDeadline(r *run) bool {
 	return r.some(acquireWritten, func(e event, rest events) bool {
 		return rest.through(returned(e)).has(
-			closed(e, trace.ReasonDeadline),
+			closedFor(e, demux.ReasonDeadline),
 			event{kind: trace.CancelCalled, op: e.op},
 			writeEnded(e),
 			event{op: e.op, outcome: trace.NotSent, cause: trace.CauseDeadline})
@@ -146,7 +148,7 @@ func cancelAfterDeadline(r *run) bool {
 
 func closeAsDialTimesOut(r *run) bool {
 	return r.exactClock() && r.some(event{kind: trace.DialStarted}, func(e event, rest events) bool {
-		dialing := rest.through(closed(e, 0))
+		dialing := rest.through(closed(e))
 		return !dialing.has(event{kind: trace.ConnOpened, conn: e.conn}) &&
 			dialing.has(event{kind: trace.CloseCalled, at: e.at + r.options.DialTimeout})
 	})
@@ -154,14 +156,14 @@ func closeAsDialTimesOut(r *run) bool {
 
 func closeWaitsForLane(r *run) bool {
 	return r.some(laneWritten, func(e event, rest events) bool {
-		return rest.through(writeEnded(e)).has(closeCalled) && rest.has(writeEnded(e), closed(e, trace.ReasonShut))
+		return rest.through(writeEnded(e)).has(closeCalled) && rest.has(writeEnded(e), closedFor(e, demux.ReasonShut))
 	})
 }
 
 func deadlineTiesWithStall(r *run) bool {
 	tie := r.options.Grace+r.options.ReplyStall == r.options.WriteStall
 	return tie && r.some(releaseWritten, func(e event, rest events) bool {
-		stalled := closed(e, trace.ReasonStall)
+		stalled := closedFor(e, demux.ReasonStall)
 		return rest.through(writeEnded(e)).has(stalled) && rest.through(returned(e)).has(stalled)
 	})
 }
@@ -171,7 +173,7 @@ func duplicateAtExpiry(r *run) bool {
 		duplicate := read(e, wire.OpGranted)
 		duplicate.at = e.at + r.options.LaneTimeout
 		inLane := rest.through(event{kind: trace.StepEnded, at: duplicate.at})
-		return inLane.has(duplicate, event{reason: trace.ReasonUnmatched}) &&
+		return inLane.has(duplicate, event{reason: demux.ReasonUnmatched.String()}) &&
 			!rest.has(event{kind: trace.FrameWritten, op: lane, token: e.token})
 	})
 }

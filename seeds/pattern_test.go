@@ -20,7 +20,7 @@ type event struct {
 	token   uint64
 	outcome trace.Outcome
 	cause   trace.Cause
-	reason  trace.Reason
+	reason  string
 	expired bool // a lease has expired
 }
 

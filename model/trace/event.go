@@ -241,10 +241,10 @@ type Event struct {
 	Size    int    // number of bytes, or the length of the frame
 	Failed  bool   // the write returned an error, the dial was refused, or the connection was reset
 	ToNode  bool   // the bytes were sent by the client
-	Reason  Reason
-	Timer   Time // when the client wants to wake up, on its own clock, or Never
-	Pause   Time // length of the pause
-	Jump    Time // how far the clock jumps; negative means backwards
+	Reason  string // why the client closes the connection, in its own words; may be empty, and no check reads it
+	Timer   Time   // when the client wants to wake up, on its own clock, or Never
+	Pause   Time   // length of the pause
+	Jump    Time   // how far the clock jumps; negative means backwards
 
 	// Fault is the fault that caused the event, or fault.None. It is set for FaultInjected and may also be set for
 	// caller events, crashes, pauses and clock jumps.

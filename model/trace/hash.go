@@ -19,8 +19,7 @@ func (e *Event) Hash(before uint64) uint64 {
 	}
 
 	what := uint64(e.Step)<<24 ^ uint64(e.Kind)<<16 ^ uint64(e.Frame)<<8 ^ flags
-	ended := uint64(e.Outcome)<<56 ^ uint64(e.Cause)<<48 ^ uint64(e.Reason)<<40 ^ uint64(e.Attempts)<<32 ^
-		uint64(uint32(e.Size))
+	ended := uint64(e.Outcome)<<56 ^ uint64(e.Cause)<<48 ^ uint64(e.Attempts)<<32 ^ uint64(uint32(e.Size))
 	where := uint64(uint16(e.Client))<<48 ^ uint64(uint16(e.Node))<<32 ^ uint64(uint16(e.Key))<<16 ^
 		uint64(e.Incarnation)
 	times := uint64(e.Timer) ^ uint64(e.Deadline) ^ uint64(e.Pause) ^ uint64(e.Jump)
@@ -31,6 +30,9 @@ func (e *Event) Hash(before uint64) uint64 {
 	sum ^= fold(uint64(e.Wait)<<32^uint64(e.Lease)^0x8ebc6af09c88c6e3,
 		uint64(e.Op)^uint64(e.Conn)<<32^0x589965cc75374cc3)
 	sum ^= fold(e.Token^0x1d8e4e27c47d124f, owner^times^0xeb44accab455d165)
+	if e.Reason != "" {
+		sum = hashBytes(sum, []byte(e.Reason))
+	}
 	return hashBytes(before^sum, e.Data)
 }
 

@@ -160,10 +160,10 @@ func (e *Event) clientSentence() string {
 		if e.HalfClose {
 			return client + " half-closes " + conn + ", which counts as a close (see Limits in sim/drivers/README.md)"
 		}
-		if e.Reason == ReasonNone {
+		if e.Reason == "" {
 			return client + " closes " + conn
 		}
-		return fmt.Sprintf("%s closes %s (%v)", client, conn, e.Reason)
+		return fmt.Sprintf("%s closes %s (%s)", client, conn, e.Reason)
 	case ConnOpened:
 		return conn + ofClient(e.Client) + " is open"
 	case FrameSent:

@@ -256,7 +256,7 @@ type Effect struct {
 	Wait    uint32 // milliseconds
 
 	// Optional details for a Close or Return. If set, all except Reason are checked for accuracy.
-	Reason   trace.Reason
+	Reason   string // why the connection is closed, as a word for the trace
 	Cause    trace.Cause
 	Attempts uint8      // how many times a release was sent; if more than once, NotFound requires trace.CauseResent
 	Lease    uint32     // the grant's lease as reported by the client, in milliseconds

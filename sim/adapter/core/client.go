@@ -132,7 +132,10 @@ func (c *Client) translate(buf []adapter.Effect, effects []demux.Effect) []adapt
 		to.Conn = trace.ConnID(from.Gen)
 		to.Token = from.Token
 		to.Data = from.Data
-		to.Reason = reasonOf(from.Reason)
+		to.Reason = ""
+		if from.Reason != demux.ReasonNone {
+			to.Reason = from.Reason.String()
+		}
 		to.Cause = causeOf(from.Cause)
 		if from.Resent {
 			to.Cause = trace.CauseResent

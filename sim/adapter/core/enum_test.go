@@ -15,7 +15,4 @@ func TestTranslationsKeepTheName(t *testing.T) {
 	for c := range demux.CauseRefused + 1 {
 		require.Equal(t, c.String(), causeOf(c).String())
 	}
-	for r := range demux.ReasonLost + 1 {
-		require.Equal(t, r.String(), reasonOf(r).String())
-	}
 }

@@ -43,7 +43,7 @@ func (c minimal) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 	effects, err := c.Client.Step(now, in)
 	for i := range effects {
 		e := &effects[i]
-		e.Reason, e.Cause, e.Attempts, e.Lease = 0, 0, 0, 0
+		e.Reason, e.Cause, e.Attempts, e.Lease = "", 0, 0, 0
 	}
 	return effects, err
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/model/wire03"
@@ -301,7 +302,7 @@ func (cs *clients) close(c int, e *adapter.Effect) {
 
 	// Count cases where the client times out while a partition is blocking the node's replies.
 	node := network.Host(cs.servers.server.Sessions[k.conn].Node)
-	if e.Reason == trace.ReasonDeadline && cs.net.Partitioned(node, cs.clientHost(c)) {
+	if e.Reason == demux.ReasonDeadline.String() && cs.net.Partitioned(node, cs.clientHost(c)) {
 		cs.probes.Hit(probeCutOff)
 	}
 	cs.net.Close(&cs.queue, cs.src, k.conn, network.Dialer)

@@ -28,7 +28,7 @@ func TestOwnersAreOpaque(t *testing.T) {
 	seeds := long.N(40, 500)
 	for seed := range uint64(seeds) {
 		play(c, calm, seed, func(e *trace.Event) {
-			require.NotEqual(t, trace.ReasonUnmatched, e.Reason, "seed %d", seed)
+			require.NotEqual(t, demux.ReasonUnmatched.String(), e.Reason, "seed %d", seed)
 			if e.Outcome == trace.Granted {
 				grants++
 			}

@@ -422,7 +422,7 @@ func (v *Event) setFields(e *trace.Event) {
 			v.Reason = e.Cause.String()
 		}
 	case trace.ConnClosed:
-		v.Reason = e.Reason.String()
+		v.Reason = e.Reason
 	case trace.ProcessResumed, trace.BytesLost: // consequences of a fault are displayed as faults
 		v.Fault = v.Kind
 	}
