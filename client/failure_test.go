@@ -1,6 +1,6 @@
 package client
 
-// These tests cover coincidences that a test through the API cannot arrange.
+// These tests cover what a test through the API cannot see or arrange.
 
 import (
 	"context"
@@ -23,6 +23,18 @@ func idleLoop(t *testing.T, o Options) *loop {
 	machine, err := demux.New(core)
 	require.NoError(t, err)
 	return newLoop(&o, core, machine)
+}
+
+// The compiler accepts a table that lacks a reason, and the client would then log an empty error or redial at once.
+func TestEveryReasonHasTextAndBackoff(t *testing.T) {
+	defaults, _ := demux.Options{}.WithDefaults() // The only error is that it has no address.
+	for reason := demux.ReasonNone + 1; int(reason) < demux.NumReasons; reason++ {
+		hasText := failures[reason].text != "" && failures[reason].reason != nil
+		hasClass := defaults.Backoff.After(reason) != demux.Backoff{}
+		require.True(t, hasText && hasClass, "the close reason %q needs a text and an error in failures "+
+			"(client/failure.go; found: %t), and a class in backoffClass (client/demux/backoff.go; found: %t)",
+			reason, hasText, hasClass)
+	}
 }
 
 // A call that fails at its deadline has timed out, even if its context is not done yet. An earlier one has not.
