@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"runtime"
 	"strconv"
 	"sync"
@@ -255,6 +256,26 @@ func TestInvalidOptions(t *testing.T) {
 	}
 	start(t, client.Options{Addrs: []string{"node"}, Secret: "secret", Dial: clienttest.DialTCP})
 	start(t, client.Options{Addrs: []string{"a:65535"}, Secret: "secret"})
+}
+
+// Each number or duration in Options reaches the core's option of the same name, if there is one.
+func TestOptionsReachTheCore(t *testing.T) {
+	for field := range reflect.TypeFor[client.Options]().Fields() {
+		usual := reflect.ValueOf(defaults).FieldByName(field.Name)
+		if !usual.IsValid() || !usual.CanInt() {
+			continue
+		}
+
+		want := usual.Int() + 1
+		if field.Type == reflect.TypeFor[time.Duration]() {
+			want += int64(time.Millisecond) // the shortest valid duration
+		}
+		o := client.Options{Addrs: []string{"a:1"}}
+		reflect.ValueOf(&o).Elem().FieldByIndex(field.Index).SetInt(want)
+
+		got := reflect.ValueOf(start(t, o).CoreOptions("")).FieldByName(field.Name).Int()
+		require.Equal(t, want, got, "coreOptions in client/options.go must pass on %s", field.Name)
+	}
 }
 
 // Each client has its own owner base and jitter seed.

@@ -93,7 +93,8 @@ func TestDurationsNeedAUnit(t *testing.T) {
 
 		for _, d := range []time.Duration{1, 30, time.Millisecond - 1} {
 			_, err := client.New(with(d))
-			require.ErrorContains(t, err, fmt.Sprintf("Options.%s is %v, not in 1ms..1h", field.Name, d)+missingUnit)
+			require.ErrorContains(t, err, fmt.Sprintf("Options.%s is %v, not in 1ms..1h", field.Name, d)+missingUnit,
+				"check in client/validate.go must cover %s", field.Name)
 		}
 		start(t, with(time.Millisecond))
 		start(t, with(time.Hour))

@@ -3,7 +3,13 @@ package demux
 import (
 	"cmp"
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"reflect"
+	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,46 +20,62 @@ func requiredOptions() Options {
 	return Options{Addrs: []string{"n:1"}, Secret: "hunter2"}
 }
 
-// documentedDefaults returns requiredOptions with the defaults that the documentation promises.
-func documentedDefaults() Options {
-	const ms = time.Millisecond
-	o := requiredOptions()
-	o.MaxAcquires = 1024
-	o.MaxReleases = 1024
-	o.MaxLane = 1024 + 4096
-	o.MaxHeld = 4096
-	o.MaxClosing = 4
-	o.MaxWrite = 65536
-	o.Grace = 1500 * ms
-	o.ReplyStall = 2 * time.Second
-	o.ReplyStallMax = 30 * time.Second
-	o.Heartbeat = 10 * time.Second
-	o.DialTimeout = 2 * time.Second
-	o.DialTimeoutMax = 30 * time.Second
-	o.WriteStall = 5 * time.Second
-	o.ConnectTimeout = 10 * time.Second
-	o.CloseGrace = time.Second
-	o.LaneTimeout = 30 * time.Second
-	o.DialSpacing = 5 * ms
-	o.Backoff = Backoffs{
-		Moved:     Backoff{Base: 10 * ms, Cap: time.Second},
-		NoLeader:  Backoff{Base: 100 * ms, Cap: 2 * time.Second},
-		NotActive: Backoff{Base: 250 * ms, Cap: 2 * time.Second},
-		Auth:      Backoff{Base: time.Second, Cap: time.Minute},
-		Broken:    Backoff{Base: 100 * ms, Cap: 2 * time.Second},
-		Lost:      Backoff{Base: 50 * ms, Cap: 2 * time.Second},
-		Own:       Backoff{Base: 10 * ms, Cap: time.Second},
+// defaultInComment matches a default as the comments of options state it: "default 5s", "default is 5s", "default of
+// 5s" or, for a backoff, "default 10ms to 1s".
+var defaultInComment = regexp.MustCompile(`default (?:is |of )?(\d(?:[\w.]*\w)?)(?: to (\w+))?`)
+
+// A documentedDefault is a default that a field's comment states.
+type documentedDefault struct{ file, value string }
+
+// documentedDefaults returns the defaults that the comments in the core's and the client's options state, by field.
+func documentedDefaults(t *testing.T) map[string][]documentedDefault {
+	all := map[string][]documentedDefault{}
+	for _, name := range []string{"client/demux/options.go", "client/options.go"} {
+		file, err := parser.ParseFile(token.NewFileSet(), "../../"+name, nil, parser.ParseComments)
+		require.NoError(t, err)
+		for node := range ast.Preorder(file) {
+			field, ok := node.(*ast.Field)
+			if !ok {
+				continue
+			}
+			comment := strings.ReplaceAll(field.Doc.Text()+field.Comment.Text(), "\n", " ")
+			if m := defaultInComment.FindStringSubmatch(comment); m != nil {
+				value := canonical(m[1])
+				if m[2] != "" {
+					value = "{" + value + " " + canonical(m[2]) + "}" // as package fmt prints a Backoff
+				}
+				option := field.Names[0].Name
+				all[option] = append(all[option], documentedDefault{name, value})
+			}
+		}
 	}
-	return o
+	return all
+}
+
+// canonical spells a duration as package fmt does, so that 60s becomes 1m0s. It returns any other text unchanged.
+func canonical(text string) string {
+	if d, err := time.ParseDuration(text); err == nil && d != 0 {
+		return d.String()
+	}
+	return text
 }
 
 // This is the only test that asserts the defaults. Others set the options that they rely on, or derive their bounds.
-func TestDefaults(t *testing.T) {
-	got, err := requiredOptions().WithDefaults()
-	require.NoError(t, err)
-	require.Equal(t, documentedDefaults(), got, "If you changed a default on purpose, update documentedDefaults in "+
-		"client/demux/options_test.go and the field's comment in client/options.go or client/demux/options.go. "+
-		"Then run .ci/regenerate.")
+func TestDefaultsAreAsDocumented(t *testing.T) {
+	documented := documentedDefaults(t)
+	defaults, _ := Options{}.WithDefaults() // The only error is that it has no address.
+	for _, options := range []any{defaults, defaults.Backoff} {
+		for field, v := range reflect.ValueOf(options).Fields() {
+			if !v.IsZero() && field.Name != "Backoff" {
+				require.NotEmpty(t, documented[field.Name], `Options.WithDefaults sets %s, so the field's comment in `+
+					`client/options.go or client/demux/options.go must say "default %v"`, field.Name, v)
+			}
+			for _, d := range documented[field.Name] {
+				require.Equal(t, d.value, fmt.Sprint(v),
+					"the comment of %s in %s and Options.WithDefaults give different defaults", field.Name, d.file)
+			}
+		}
+	}
 }
 
 // checkOption sets field, which points into *o, to each value in turn. A valid value must be kept, with all other
@@ -83,7 +105,7 @@ func checkOption[T any](t *testing.T, o *Options, name string, field *T, valid, 
 		*o = requiredOptions()
 		*field = v
 		_, err := New(*o)
-		require.ErrorContains(t, err, "demux: option "+name+" ", "value %v", v)
+		require.ErrorContains(t, err, "demux: option "+name+" ", "WithDefaults must reject %s = %v", name, v)
 		require.NotContains(t, fmt.Sprintf("%v %#v", err, err), "hu", "the error quotes the secret")
 		require.Panics(t, func() { new(Machine).Reset(*o) })
 	}
@@ -103,30 +125,26 @@ func TestSizeOptions(t *testing.T) {
 	check("MaxWrite", &o.MaxWrite, 256, 1<<24)
 }
 
+// The test finds the durations by reflection, so it also covers options added later.
 func TestDurationOptions(t *testing.T) {
-	var o Options
-	for name, field := range map[string]*time.Duration{
-		"Grace":          &o.Grace,
-		"ReplyStall":     &o.ReplyStall,
-		"Heartbeat":      &o.Heartbeat,
-		"DialTimeout":    &o.DialTimeout,
-		"WriteStall":     &o.WriteStall,
-		"ConnectTimeout": &o.ConnectTimeout,
-		"CloseGrace":     &o.CloseGrace,
-		"LaneTimeout":    &o.LaneTimeout,
-		"DialSpacing":    &o.DialSpacing,
-	} {
-		checkOption(t, &o, name, field, []time.Duration{1, time.Hour}, []time.Duration{-1, time.Hour + 1})
-	}
-
-	check := func(name string, field *time.Duration, least time.Duration) {
-		invalid := []time.Duration{-1, least - 1, time.Hour + 1}
-		checkOption(t, &o, name, field, []time.Duration{least, time.Hour}, invalid)
-	}
 	defaults, err := requiredOptions().WithDefaults()
 	require.NoError(t, err)
-	check("ReplyStallMax", &o.ReplyStallMax, defaults.ReplyStall)
-	check("DialTimeoutMax", &o.DialTimeoutMax, defaults.DialTimeout)
+
+	var o Options
+	for field, v := range reflect.ValueOf(&o).Elem().Fields() {
+		d, ok := v.Addr().Interface().(*time.Duration)
+		if !ok {
+			continue
+		}
+
+		least, invalid := time.Duration(1), []time.Duration{-1, time.Hour + 1}
+		capped := reflect.ValueOf(defaults).FieldByName(strings.TrimSuffix(field.Name, "Max"))
+		if strings.HasSuffix(field.Name, "Max") && capped.IsValid() { // as DialTimeoutMax caps DialTimeout
+			least = time.Duration(capped.Int())
+			invalid = append(invalid, least-1)
+		}
+		checkOption(t, &o, field.Name, d, []time.Duration{least, time.Hour}, invalid)
+	}
 }
 
 func TestBackoffOptions(t *testing.T) {
@@ -136,16 +154,8 @@ func TestBackoffOptions(t *testing.T) {
 	}
 
 	var o Options
-	for name, field := range map[string]*Backoff{
-		"Moved":     &o.Backoff.Moved,
-		"NoLeader":  &o.Backoff.NoLeader,
-		"NotActive": &o.Backoff.NotActive,
-		"Auth":      &o.Backoff.Auth,
-		"Broken":    &o.Backoff.Broken,
-		"Lost":      &o.Backoff.Lost,
-		"Own":       &o.Backoff.Own,
-	} {
-		checkOption(t, &o, "Backoff."+name, field, valid, invalid)
+	for field, v := range reflect.ValueOf(&o.Backoff).Elem().Fields() {
+		checkOption(t, &o, "Backoff."+field.Name, v.Addr().Interface().(*Backoff), valid, invalid)
 	}
 }
 
