@@ -13,12 +13,24 @@ import (
 const scriptDir = "testdata/rules"
 
 func TestRules(t *testing.T) {
-	datadriven.Walk(t, scriptDir, func(t *testing.T, file string) {
-		s := script{t: t}
-		datadriven.RunTest(t, file, func(_ *testing.T, d *datadriven.TestData) string { return s.block(d) })
-	})
-	if t.Failed() {
-		t.Log("if the new output is intended, run .ci/regenerate")
+	files, err := filepath.Glob(scriptDir + "/[a-z]*") // all but README.md
+	require.NoError(t, err)
+	for _, file := range files {
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			s := script{t: t}
+			differs := false
+			defer func() { // A wrong output ends the test, unless it is being rewritten.
+				if differs && t.Failed() {
+					t.Log("if the new output is intended, run .ci/regenerate scripts")
+				}
+			}()
+			datadriven.RunTest(t, file, func(_ *testing.T, d *datadriven.TestData) string {
+				differs = false
+				output := s.block(d)
+				differs = output != d.Expected
+				return output
+			})
+		})
 	}
 }
 
@@ -26,7 +38,7 @@ func TestRules(t *testing.T) {
 func TestEveryRuleHasAScript(t *testing.T) {
 	for _, r := range rule.All {
 		if r.Kind == rule.Basic || r.Kind == rule.Policy {
-			require.FileExists(t, filepath.Join(scriptDir, r.ID))
+			require.FileExists(t, filepath.Join(scriptDir, r.ID), "rule %s needs a script", r.ID)
 		}
 	}
 }

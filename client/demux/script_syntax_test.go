@@ -25,7 +25,7 @@ func TestInvalidScriptsFail(t *testing.T) {
 	require.NotPanics(t, func() { run(at("1s", "acquire 1")) })
 	for _, line := range []string{
 		"acquire", "acquire x", "acquire 1 kay=k", "acquire 1 key=k key=l", "acquire 1 wait=3", "sing 1", `recv 1 \q`,
-		"new max-locks=1", "release 1 token=x", "handshake 1",
+		"new max-locks=1", "new max-held=1s", "new grace=1", "release 1 token=x", "handshake 1",
 	} {
 		require.Panics(t, func() { run(at("1s", line)) }, line)
 	}

@@ -14,34 +14,8 @@ import (
 	"ticketing/client/wire"
 )
 
-// script interprets a data-driven test: a text file of inputs and of all the effects that they cause. The files
-// double as the client's manual.
-//
-// A file consists of blocks in the format of package datadriven: inputs, a line of four dashes, and the expected
-// effects. The first line of a block sets the clock, and the others are inputs at that instant:
-//
-//	at <instant>    sets the clock
-//	timer           advances the clock to the client's Deadline, prints it, and ticks
-//
-//	new [addrs=a:1,b:1] [<option>=<value>]...     must be first; option names are in kebab-case
-//	acquire <op> [key=k] [wait=1s] [lease=5s] [deadline=<instant>] [promised]
-//	release <op> [key=k] token=<token> [promised]
-//	cancel <op>
-//	close <op>
-//	opened <gen>
-//	recv <gen> <frame> [| <frame>]...   a frame in the syntax of wire.ParseText, or raw bytes as a Go string
-//	handshake <gen>                     "opened" and a successful handshake, whose write is not printed
-//	wrote <gen> all|none|frames=<n> [plus=<bytes>] [failed]
-//	closed <gen>
-//	tick
-//	deadline        prints the client's Deadline
-//
-// {x*9} expands to x repeated nine times. Instants are relative to the start of the script. Scripts do not
-// depend on the client's defaults: unless "new" says otherwise, they have grace=500ms, reply-stall=3s and the options
-// in fixed_test.go.
-//
-// The order of completions is unspecified, so for each input they are printed first, sorted by operation. Dials, writes
-// and closes follow in their original order. A block without effects prints "nothing".
+// script interprets a rule script: a text file of inputs and of all the effects that they cause. The language is
+// described in testdata/rules/README.md.
 type script struct {
 	t      require.TestingT
 	core   *demux.Machine
