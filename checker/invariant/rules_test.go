@@ -12,15 +12,7 @@ import (
 	"ticketing/model/rule"
 )
 
-// An example is a paragraph of a file in testdata. It has a sentence that says why, a verdict with a script (see
-// script_test.go), and optionally a part of the message:
-//
-//	A reply on another connection answers nothing.
-//	  fails match | [sent], dial conn=2, read T conn=2, timed-out
-//	  does not answer its request
-//
-// The verdict is "passes", or "fails" with the violated invariants, earliest first. The examples in limits.txt are
-// bugs that pass; sim/README.md lists their kinds under "What a sweep does not find".
+// An example is a paragraph of a file in testdata, whose README.md describes the format.
 type example struct{ why, broken, script, message string }
 
 var exampleSyntax = regexp.MustCompile(
@@ -34,7 +26,7 @@ func examples(t *testing.T) (all []example) {
 		require.NoError(t, err)
 		for paragraph := range strings.SplitSeq(string(text), "\n\n") {
 			m := exampleSyntax.FindStringSubmatch(paragraph)
-			require.NotNil(t, m, "%s: %s", file, paragraph)
+			require.NotNil(t, m, "%s: not an example as testdata/README.md describes it:\n%s", file, paragraph)
 			script := strings.Join(strings.Fields(m[3]), " ")
 			all = append(all, example{why: m[1], broken: m[2], script: script, message: m[4]})
 		}
@@ -43,22 +35,42 @@ func examples(t *testing.T) (all []example) {
 }
 
 func TestExamples(t *testing.T) {
-	var exercised, failed rule.Set
 	for _, example := range examples(t) {
 		t.Run(example.why, func(t *testing.T) {
 			c := play(t, example.script)
 			require.Equal(t, example.broken, broken(c), "%v", c.Failures())
-			failed |= c.Score().Broken
 			if example.broken == "" {
-				exercised |= c.Score().Exercised
 				return
 			}
 			require.Equal(t, c.Score().Broken, c.Score().Broken&c.Score().Exercised)
 			require.Contains(t, strings.Join(c.Failures()[0].Evidence()[1:], "\n"), example.message)
 		})
 	}
+}
+
+// Each invariant has an example that exercises it and passes, and one that violates it.
+func TestEveryInvariantHasExamples(t *testing.T) {
+	var kept, violated rule.Set
+	for _, example := range examples(t) {
+		score := play(t, example.script).Score()
+		violated |= score.Broken
+		if example.broken == "" {
+			kept |= score.Exercised
+		}
+	}
 	for i := range rule.Every.All {
-		require.True(t, exercised.Has(i), "no example keeps %s", i)
-		require.True(t, failed.Has(i), "no example breaks %s", i)
+		require.True(t, violated.Has(i), "%s needs a check in checker/internal, and an example in "+
+			"checker/invariant/testdata that fails it", i)
+		require.True(t, kept.Has(i), "%s needs an example in checker/invariant/testdata that passes, and for which "+
+			"its check calls Exercise or Count", i)
+	}
+}
+
+func TestReferenceListsEveryPhrase(t *testing.T) {
+	reference, err := os.ReadFile("testdata/README.md")
+	require.NoError(t, err)
+	for phrase := range phrases {
+		require.True(t, strings.Contains(string(reference), "`"+phrase+"`"),
+			"script_test.go defines the phrase %q, but testdata/README.md does not list it", phrase)
 	}
 }
