@@ -13,7 +13,7 @@ type Stream uint8
 
 // The available streams.
 const (
-	Scenario   Stream = iota // parameters, drawn before the simulation starts
+	Scenario   Stream = iota // parameters, drawn before the simulation starts, each name at most once
 	Schedule                 // which event happens next, and when
 	Network                  // delays, splits, short writes, resets
 	Server                   // leader changes, commits, crashes

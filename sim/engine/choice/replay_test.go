@@ -152,10 +152,10 @@ func TestTextRoundTrip(t *testing.T) {
 	s.Reset(5)
 	r := choice.Recorder{Source: &s}
 	for range 3000 {
-		r.Choose(labelRoute, 2+s.Choose(choice.Label{}, 2))
+		r.Choose(labelRoute, 2+s.Choose(labelRoute, 2))
 		r.Choose(labelLoss, 2)
-		if s.Choose(choice.Label{}, 4) == 0 {
-			r.Choose(choice.Label{Name: strings.Repeat("n", 64)}, 999_999_999)
+		if s.Choose(labelRoute, 4) == 0 {
+			r.Choose(choice.Label{Stream: choice.Network, Name: strings.Repeat("n", 64)}, 999_999_999)
 		}
 	}
 	r.Draws = append(r.Draws, choice.Draw{Name: "last", N: 2, Value: 1})

@@ -25,11 +25,29 @@ func TestSeedsAndStreamsDiffer(t *testing.T) {
 		for stream := range choice.NumStreams {
 			var s choice.Seeded
 			s.Reset(seed)
-			label := choice.Label{Stream: stream}
-			seen[[2]int{s.Choose(label, 1<<30), s.Choose(label, 1<<30)}] = true
+			a, b := choice.Label{Stream: stream, Name: "a"}, choice.Label{Stream: stream, Name: "b"}
+			seen[[2]int{s.Choose(a, 1<<30), s.Choose(b, 1<<30)}] = true
 		}
 	}
 	require.Len(t, seen, 100*int(choice.NumStreams))
+}
+
+// Across seeds, every combination of two scenario draws is equally likely, however similar their names are.
+func TestScenarioDrawsAreIndependent(t *testing.T) {
+	const seeds, n = 64_000, 4
+	for _, names := range [][2]string{{"scenario.a", "scenario.b"}, {"scenario.ab", "scenario.ba"}, {"", "\x00"}} {
+		uniform := choice.Label{Stream: choice.Scenario, Name: names[0]}
+		biased := choice.Label{Stream: choice.Scenario, Name: names[1], Probability: choice.ProbOne * (n - 1) / n}
+		var count [n * n]int
+		for seed := range uint64(seeds) {
+			var s choice.Seeded
+			s.Reset(seed)
+			count[n*s.Choose(uniform, n)+s.Choose(biased, n)]++
+		}
+		for _, got := range count {
+			require.InEpsilon(t, seeds/len(count), got, 0.1, names) // more than six standard deviations
+		}
+	}
 }
 
 func TestSeededHonorsProbability(t *testing.T) {
@@ -49,7 +67,7 @@ func TestSeededHonorsProbability(t *testing.T) {
 		s.Reset(11)
 		var count [n]int
 		for range draws {
-			count[s.Choose(choice.Label{Probability: c.prob}, n)]++
+			count[s.Choose(choice.Label{Stream: choice.Network, Probability: c.prob}, n)]++
 		}
 		require.InDelta(t, c.zero, count[0], draws/100)
 		for _, others := range count[1:] {
@@ -68,7 +86,7 @@ func TestSeededReachesBothEnds(t *testing.T) {
 		for _, prob := range []uint16{0, choice.ProbOne / 2} {
 			seen := map[int]bool{}
 			for range 20_000 {
-				seen[s.Choose(choice.Label{Probability: prob}, n)] = true
+				seen[s.Choose(choice.Label{Stream: choice.Network, Probability: prob}, n)] = true
 			}
 			require.Len(t, seen, n)
 			require.True(t, seen[0] && seen[n-1])
@@ -82,10 +100,10 @@ func TestSeedsStayTheSame(t *testing.T) {
 	s.Reset(42)
 	var got []int
 	for stream := range choice.NumStreams {
-		got = append(got, s.Choose(choice.Label{Stream: stream}, 1000),
-			s.Choose(choice.Label{Stream: stream, Probability: 20_000}, 1000))
+		got = append(got, s.Choose(choice.Label{Stream: stream, Name: "a"}, 1000),
+			s.Choose(choice.Label{Stream: stream, Name: "b", Probability: 20_000}, 1000))
 	}
-	require.Equal(t, []int{101, 0, 896, 499, 660, 0, 869, 853, 389, 388, 978, 774}, got)
+	require.Equal(t, []int{740, 292, 896, 499, 660, 0, 869, 853, 389, 388, 978, 774}, got)
 }
 
 func TestSourcesDoNotAllocate(t *testing.T) {
@@ -95,6 +113,7 @@ func TestSourcesDoNotAllocate(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(1000, func() {
 		r.Choose(labelRoute, 3)
 		r.Choose(labelLoss, 3)
+		r.Choose(choice.Label{Stream: choice.Scenario, Name: "scenario.a-name-longer-than-a-small-buffer"}, 3)
 	}))
 }
 

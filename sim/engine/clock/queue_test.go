@@ -148,7 +148,7 @@ func TestQueuePanicsOnInvalidArguments(t *testing.T) {
 
 // randomWalk arms, clears and takes slots at random, and returns a sample of the slots taken and their delays.
 func randomWalk(q *clock.Queue, src *choice.Seeded, slots, steps int) (log []clock.Time) {
-	label := choice.Label{Stream: choice.Scenario, Name: "test.walk"}
+	label := choice.Label{Stream: choice.Workload, Name: "test.walk"}
 	draw := func(n int) clock.Time { return clock.Time(src.Choose(label, n)) }
 	for range steps {
 		id := int(draw(slots))

@@ -53,7 +53,7 @@ func TestFind(t *testing.T) {
 	require.False(t, ok)
 }
 
-// A replay matches scenario draws by name, so each name must have the scenario prefix and occur once per run.
+// Seeds and replays identify scenario draws by name, so each must have the scenario prefix and occur once per run.
 func TestDrawsReplay(t *testing.T) {
 	forEachRun(t, long.N[uint64](50, 500), func(t *testing.T, s Scenario, p cluster.Params, draws []choice.Draw) {
 		require.Equal(t, len(draws), choice.ScenarioDraws(draws))
