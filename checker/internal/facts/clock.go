@@ -165,12 +165,15 @@ func (c *Clock) MayHavePassed(m Moment, span trace.Time) bool {
 // time to react. Time during which the client was held up, or blocked in a connection's Close, does not count. Use
 // HasPassed to check that the client did not act too late.
 func (c *Clock) HasPassed(m Moment, span trace.Time) bool {
-	return c.HasMissed(m.Add(span + c.closing - m.closing))
+	return c.isLateFor(m.Running + span + c.closing - m.closing)
 }
 
 // HasMissed reports whether more than the client's slack has passed since a deadline or cancellation. Unlike
 // [Clock.HasPassed], it counts time blocked in a Close; see [Client.IsHeldUp] for the calls that may wait for one.
-func (c *Clock) HasMissed(due Moment) bool { return c.Running > due.Running+Resolution+c.slack }
+func (c *Clock) HasMissed(due Moment) bool { return c.isLateFor(due.Running) }
+
+// isLateFor reports whether more than the client's slack has passed since the given running time.
+func (c *Clock) isLateFor(running trace.Time) bool { return c.Running > running+Resolution+c.slack }
 
 // Precedes reports whether the client is guaranteed to handle an input at moment a before it sees an input at moment b.
 // Two inputs race if neither precedes the other.
