@@ -11,35 +11,42 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The README's walkthrough plants a bug, finds it with a short sweep, and shrinks the failing seed.
+// The README's walkthrough plants a bug, finds it with a short sweep, and shrinks the failing seed. Two choices keep it
+// readable, and keep unrelated changes from rewriting it:
+//
+//   - It sweeps the scenario "calm", which draws no options, fault rates or extreme values.
+//   - It shows the shrunk run's events without their steps, times and leases. The shrinker's search is random, so any
+//     new draw changes those numbers. With one node and one caller, it still arrives at the same events.
 const (
 	plantBug  = "git apply cmd/mutants/example.patch"
 	removeBug = "git apply -R cmd/mutants/example.patch"
 
 	walkthroughSeeds = 30 // number of seeds in the walkthrough's sweep
-	rangesMax        = 30 // seed ranges to try; about half work, thanks to the sweep's --callers and --faults
+	rangesMax        = 30 // seed ranges to try; most work, thanks to the sweep's flags
 )
 
 // These match the walkthrough's commands. The groups are the text before the seeds, the seeds, and the rest.
 var (
-	sweepCommand  = regexp.MustCompile(`(?m)^(\$ .* sweep --seeds )(\d+\.\.\d+)( --checks linearizability .*\n)`)
-	shrinkCommand = regexp.MustCompile(`(?m)^(\$ .* run )(\d+)( --checks linearizability .*--shrink .*\n)`)
+	sweepCommand  = regexp.MustCompile(`(?m)^(\$ .* sweep --seeds )(\d+\.\.\d+)( --scenario calm .*\n)`)
+	shrinkCommand = regexp.MustCompile(`(?m)^(\$ .* run )(\d+)( --scenario calm .*--shrink .*\n)`)
 )
 
 // These match the output that the README's prose and .github/history.svg describe. Change them together.
 var (
 	finding = regexp.MustCompile(`fails? like seed (\d+):\nviolation of ([\w-]+)`)
+	late    = regexp.MustCompile(`\d{2,}\.\d{6} s`) // an event that comes so late that it would puzzle the reader
 	cause   = regexp.MustCompile(`--shrink .*\n` +
-		`.* grants lock .*\n` +
-		`.* fault on connection .*\n` +
+		`node \d grants lock a to owner 1: token \d\n` +
+		`fault on connection 1 .*\n` +
 		`.* ends: not-sent .*\n` +
-		`>.* ends: timed-out\n(\$|$)`)
+		`.* ends: timed-out\n(\$|$)`)
 )
 
-// reportedSeed returns the seed in a sweep's output, or "" unless the only finding is the one that the README explains.
+// reportedSeed returns the seed in a sweep's output, or "" unless the only finding is the one that the README explains,
+// and happens in the first ten seconds.
 func reportedSeed(output string) string {
 	findings := finding.FindAllStringSubmatch(output, -1)
-	if len(findings) != 1 || findings[0][2] != "timed-out-while-free" {
+	if len(findings) != 1 || findings[0][2] != "timed-out-while-free" || late.MatchString(output) {
 		return ""
 	}
 	return findings[0][1]
@@ -102,13 +109,14 @@ func screenshot(t *testing.T, repo, args string) string {
 	mustRun(t, repo, plantBug)
 	defer mustRun(t, repo, removeBug)
 
-	args = strings.Replace(args, " --checks linearizability", "", 1) // The manual shows a rule violation.
+	// The manual shows a rule violation. The run is not shrunk, so that the picture changes only if the run does.
+	args = strings.NewReplacer(" --checks linearizability", "", " --shrink", "").Replace(args)
 	dir := t.TempDir()
 	page, png := filepath.Join(dir, "run.html"), filepath.Join(dir, "run.png")
 	mustRun(t, repo, fmt.Sprintf("! go run ./cmd/ticketsim run %s --html '%s'", args, page))
 	require.FileExists(t, page)
 
-	out, err := exec.Command(browser, "--headless", "--no-sandbox", "--hide-scrollbars", "--window-size=1400,900",
+	out, err := exec.Command(browser, "--headless", "--no-sandbox", "--hide-scrollbars", "--window-size=1400,1000",
 		"--virtual-time-budget=10000", "--screenshot="+png, "file://"+page).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return readFile(t, png)
