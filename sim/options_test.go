@@ -61,7 +61,7 @@ func (c observedCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	return c.Machine.Step(now, in)
 }
 
-// A sweep tests an option or input only if it varies. See "Add an option" in .github/CONTRIBUTING.md.
+// A sweep tests an option or input only if it varies. See "Change the client" in .github/CONTRIBUTING.md.
 func TestSweepVariesEveryOptionAndInput(t *testing.T) {
 	fields := constantFields{}
 	add := func(path string, _ reflect.Value) { fields[path] = nil }
@@ -72,7 +72,9 @@ func TestSweepVariesEveryOptionAndInput(t *testing.T) {
 		m, err := demux.New(o)
 		return observedCore{m, fields}, err
 	}))
-	defer func() { t.Log("never varied:", slices.Sorted(maps.Keys(fields))) }()
+	defer func() {
+		t.Log("never varied:", slices.Sorted(maps.Keys(fields)), "(see limits in sim/internal/scenario/swarm.go)")
+	}()
 	seedtest.Find(t, 3000, "varies the last field of demux.Options and demux.Input", func(seed uint64) bool {
 		_, err := r.Run(seed, sim.Config{StepsMax: 100})
 		require.NoError(t, err)
@@ -90,16 +92,19 @@ func TestTraitsCoverEveryTimeout(t *testing.T) {
 		return traits.ShortestTimeout, traits.LongestTimeout
 	}
 
+	require.Positive(t, core.Traits(new(demux.Options)).ShortestTimeout,
+		"ShortestTimeout in sim/adapter/core/core.go must leave out an option that is zero")
+
 	// These options only delay the core or extend another timeout. None makes it abandon work on its own.
 	delays := []string{"ReplyStall", "ReplyStallMax", "Heartbeat", "DialTimeoutMax", "CloseGrace", "DialSpacing"}
 	for name := range durations(reflect.ValueOf(new(demux.Options)).Elem()) {
 		isBackoff := strings.HasPrefix(name, "Backoff.")
 		if shortest, _ := traitsWith(name, short); !isBackoff && !slices.Contains(delays, name) {
-			require.LessOrEqual(t, shortest, short, "ShortestTimeout ignores %s", name)
+			require.LessOrEqual(t, shortest, short, "ShortestTimeout in sim/adapter/core/core.go ignores %s", name)
 		}
 		// No caller waits for an orphan's release, and a backoff's Base is at most its Cap.
 		if _, longest := traitsWith(name, long); name != "LaneTimeout" && !strings.HasSuffix(name, ".Base") {
-			require.GreaterOrEqual(t, longest, long, "LongestTimeout ignores %s", name)
+			require.GreaterOrEqual(t, longest, long, "LongestTimeout in sim/adapter/core/core.go ignores %s", name)
 		}
 	}
 }

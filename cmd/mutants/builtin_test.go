@@ -2,10 +2,6 @@ package main
 
 import (
 	"context"
-	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -60,31 +56,16 @@ func TestEveryInvariantHasAMutant(t *testing.T) {
 	}
 }
 
-// For each rule of the client, .github/RULES.md names a source file and a mutant that cite it.
-func TestRuleIndex(t *testing.T) {
-	root := filepath.Join("..", "..")
-	page, err := os.ReadFile(filepath.Join(root, ".github", "RULES.md"))
-	require.NoError(t, err)
-	rows := map[string][]string{}
-	row := regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| `([^`]+)` \\| `([^`]+)` \\|$")
-	for _, m := range row.FindAllStringSubmatch(string(page), -1) {
-		rows[m[1]] = m[2:]
+func TestEveryRuleHasAMutant(t *testing.T) {
+	named := map[string]bool{}
+	for _, x := range builtIn(t) {
+		for id := range strings.SplitSeq(x.rules, ", ") {
+			named[id] = true
+		}
 	}
-	rules := slices.DeleteFunc(slices.Clone(rule.All[:]), func(r rule.Rule) bool {
-		return r.Kind != rule.Basic && r.Kind != rule.Policy
-	})
-	require.Len(t, rows, len(rules))
-
-	mutants := builtIn(t)
-	for _, r := range rules {
-		require.Contains(t, rows, r.ID)
-		file, name := rows[r.ID][0], rows[r.ID][1]
-
-		code, err := os.ReadFile(filepath.Join(root, file))
-		require.NoError(t, err)
-		require.True(t, regexp.MustCompile(`\b`+r.ID+`\b`).Match(code), "%s does not cite %s", file, r.ID)
-
-		require.Contains(t, mutants, name)
-		require.Contains(t, strings.Split(mutants[name].rules, ", "), r.ID, name)
+	for _, r := range rule.All {
+		if r.Kind == rule.Basic || r.Kind == rule.Policy {
+			require.True(t, named[r.ID], "no mutant in cmd/mutants/builtin has the header \"# rule: %s\"", r.ID)
+		}
 	}
 }

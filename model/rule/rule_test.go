@@ -2,6 +2,8 @@ package rule_test
 
 import (
 	"fmt"
+	"os"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -30,4 +32,23 @@ func TestTable(t *testing.T) {
 		}
 	}
 	require.Zero(t, rule.KindOf("no-such-rule"))
+}
+
+// ruleDefinition matches the start of a rule's text in POLICY.md.
+var ruleDefinition = regexp.MustCompile("(?m)^- \\*\\*`([a-z-]+)`\\*\\*: ")
+
+func TestPolicyDefinesEveryPolicyRule(t *testing.T) {
+	page, err := os.ReadFile("../../client/POLICY.md")
+	require.NoError(t, err)
+
+	var defined, listed []string
+	for _, m := range ruleDefinition.FindAllStringSubmatch(string(page), -1) {
+		defined = append(defined, m[1])
+	}
+	for _, r := range rule.All {
+		if r.Kind == rule.Policy {
+			listed = append(listed, r.ID)
+		}
+	}
+	require.ElementsMatch(t, defined, listed, "client/POLICY.md (A) and model/rule/rule.go (B) have different rules")
 }

@@ -56,7 +56,7 @@ func All() []checker.Property {
 var sourceOf = map[rule.Kind]string{
 	rule.Basic:     " (Part of the contract for all clients.)",
 	rule.Guarantee: " (Part of the contract for all clients.)",
-	rule.Policy:    " (Part of our core's policy; see client/POLICY.md, and .github/RULES.md for how it is checked.)",
+	rule.Policy:    " (Part of our core's policy; see client/POLICY.md.)",
 }
 
 // Find returns the property with the given ID and reports whether it exists.
