@@ -69,10 +69,11 @@ func TestSummaryNamesTheFailedCheck(t *testing.T) {
 	}
 	const id = "ends-sent:outcome-reached.not-sent:frame-sent"
 	c.Seeds, c.Violations = 60, map[string]sweep.Occurrences{id: {Runs: 40}}
+	held := fmt.Sprint(rule.OfPolicy.Len()-1, " of ", rule.OfPolicy.Len())
 	for _, detailed := range []bool{false, true} {
 		text := SummaryText(&c, detailed) + KnownText(&c)
 		require.Contains(t, text, "  new         "+id+"=66.7% in 40")
-		require.Regexp(t, `\n  policy +14 of 15 policy rules held.*\n +broken: causes in 1 seed\n`, text)
+		require.Regexp(t, `\n  policy +`+held+` policy rules held.*\n +broken: causes in 1 seed\n`, text)
 		require.Contains(t, text, "  other       failed: panic in 2 seeds\n")
 		for line := range strings.Lines(text) {
 			require.LessOrEqual(t, len(line)-1, 80, line)
