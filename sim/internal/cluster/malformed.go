@@ -144,22 +144,29 @@ func (b *byzantine) foreignLeader() {
 	node := int(b.servers.server.Sessions[b.conn].Node)
 	addrs := b.advertisedAddrs()
 	own, next, third := addrs[node], addrs[(node+1)%b.p.Nodes], addrs[(node+2)%b.p.Nodes]
-	capitalized := strings.ToUpper(third[:1]) + third[1:]
-	if capitalized == third { // an IP address
-		capitalized = "N0:1"
-	}
-	addr := oneOf(b, "byzantine.foreign-leader", "evil:1", capitalized, "n0:01", "n0:1.", "[n0]:1", own)
+	addr := oneOf(b, "byzantine.foreign-leader",
+		[]byte("evil:1"), b.capitalize(third), []byte("n0:01"), []byte("n0:1."), []byte("[n0]:1"), []byte(own))
 
 	out := b.out
 	op := oneOf(b, "byzantine.op", wire.OpNotice, wire.OpMoved)
-	hintFirst := op == wire.OpMoved && addr == own || b.chance("byzantine.hint-first", 7*choice.ProbOne/8)
+	hintFirst := op == wire.OpMoved && string(addr) == own || b.chance("byzantine.hint-first", 7*choice.ProbOne/8)
 	if hintFirst && b.p.Nodes > 1 {
 		// Send a usable leader hint first, to test that a bad address does not overwrite it. Without a hint the client
 		// may dial any node, so nothing would show that it mistook the address for one of them.
 		out = appendText(out, wire.OpNotice, next)
 	}
-	out = appendText(out, op, addr)
-	b.writeBeforeHonest(out)
+	b.writeBeforeHonest(wire03.Append(out, &wire.Message{Op: op, Text: addr}))
+}
+
+// capitalize returns addr with a capital first letter, or another capitalized address if addr does not start with a
+// lower-case letter. It overwrites b.field.
+func (b *byzantine) capitalize(addr string) []byte {
+	if addr[0] < 'a' || addr[0] > 'z' { // such as an IP address
+		addr = "n0:1"
+	}
+	b.field = append(b.field[:0], addr...)
+	b.field[0] -= 'a' - 'A'
+	return b.field
 }
 
 // oddFrameFirst precedes the reply with one of oddFrames.
