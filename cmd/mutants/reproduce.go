@@ -34,6 +34,11 @@ func init() {
 }
 `
 
+// commandOf returns the command that a sweep prints for the run that killed a mutant.
+func commandOf(k job.Kill) string {
+	return report.ResultCommand(&sim.Result{Seed: k.Seed, Spec: k.Spec, Property: k.Property})
+}
+
 // reproduce runs the command printed by a failed sweep and checks that the same failure occurs in a new process. We
 // replace "go run PACKAGE" in the command with a mutated binary, and add --record to capture the result.
 func (p *program) reproduce(ctx context.Context, id int, k job.Kill) error {
@@ -43,7 +48,7 @@ func (p *program) reproduce(ctx context.Context, id int, k job.Kill) error {
 		return err
 	}
 
-	printed := report.ResultCommand(&sim.Result{Seed: k.Seed, Spec: k.Spec, Property: k.Property})
+	printed := commandOf(k)
 	record := p.file(fmt.Sprintf("%d-%d.replay", id, k.Seed))
 	c := p.command(ctx, id, binary, append(strings.Fields(printed)[3:], "--record", record)...)
 	c.Env = append(c.Env, "GOMAXPROCS=1", guestEnv+"="+p.guestFile(k.ClientName()))

@@ -218,7 +218,7 @@ func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *re
 		control := j
 		control.Scenario, control.First, control.Count = kill.Scenario, kill.Seed, 1
 		if err := p.checkPasses(ctx, control); err != nil {
-			return notRun, fmt.Errorf("seed %d: %w", kill.Seed, err)
+			return notRun, fmt.Errorf("%w: %s", err, commandOf(kill))
 		}
 		r.kill = cmp.Or(r.kill, kill)
 	}
