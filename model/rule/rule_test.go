@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,5 +51,10 @@ func TestPolicyDefinesEveryPolicyRule(t *testing.T) {
 			listed = append(listed, r.ID)
 		}
 	}
-	require.ElementsMatch(t, defined, listed, "client/POLICY.md (A) and model/rule/rule.go (B) have different rules")
+	for _, id := range listed {
+		require.True(t, slices.Contains(defined, id), "model/rule/rule.go lists %s, but client/POLICY.md lacks it", id)
+	}
+	for _, id := range defined {
+		require.True(t, slices.Contains(listed, id), "client/POLICY.md defines %s, but model/rule/rule.go lacks it", id)
+	}
 }

@@ -61,6 +61,9 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 		for _, problem := range audit.Problems() {
 			t.Error(problem)
 		}
+		if t.Failed() {
+			t.Log("see go doc ./sim/engine/state; the core's fields are encoded in client/demux/encode.go")
+		}
 	}()
 
 	// Every sample retests the fields not yet shown to be encoded, so sampling the rare states first saves time.
