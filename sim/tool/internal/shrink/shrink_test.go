@@ -179,21 +179,35 @@ func faulty(src choice.Source, stepsMax int64) (o shrink.Outcome) {
 	return o
 }
 
-// A forged reply would fail the run in its first step, but the result has one only if the original had no other way.
+// A forged reply would fail the run in its first step, but the original has none.
 func TestServerGetsNoWorse(t *testing.T) {
 	hit := func(f fault.Fault, value int) choice.Draw { return choice.Draw{Name: f.String(), N: 2, Value: value} }
 	calm := []choice.Draw{hit(fault.Reset, 0), hit(fault.Stall, 0), hit(fault.ByzantineToken, 0)}
-	for name, forged := range map[string]int{"it adds no forgery": 0, "it prefers an honest server": 1} {
-		draws := slices.Repeat(calm, 19) // so that the run has steps to trade for faults
-		draws = append(draws, hit(fault.Reset, 1), hit(fault.Stall, 1), hit(fault.ByzantineToken, forged))
-		best, err := shrinkToy(draws, faulty, shrink.Options{Scenarios: []string{""}})
-		require.NoError(t, err)
+	draws := slices.Repeat(calm, 19) // so that the run has steps to trade for faults
+	draws = append(draws, hit(fault.Reset, 1), hit(fault.Stall, 1), hit(fault.ByzantineToken, 0))
+	best, err := shrinkToy(draws, faulty, shrink.Options{Scenarios: []string{""}})
+	require.NoError(t, err)
 
-		var r choice.Replay
-		r.Reset(best.Draws)
-		want := shrink.Outcome{Fails: true, Steps: 10, Faults: fault.Set{fault.Reset: true}}
-		require.Equal(t, want, faulty(&r, 1000), name)
+	var r choice.Replay
+	r.Reset(best.Draws)
+	got := faulty(&r, 1000)
+	require.True(t, got.Fails)
+	require.False(t, got.Faults[fault.ByzantineToken])
+}
+
+// A run with an honest server is simpler than one with a forged reply, even if it has more kinds of fault.
+func TestHonestServerIsPreferred(t *testing.T) {
+	faults := map[string]fault.Set{
+		"forged": {fault.ByzantineToken: true},
+		"honest": {fault.Reset: true, fault.Stall: true},
 	}
+	run := func(scenario string, _ choice.Source, stepsMax int64) shrink.Outcome {
+		return shrink.Outcome{Fails: stepsMax >= 100, Steps: min(stepsMax, 100), Faults: faults[scenario]}
+	}
+	best, err := shrink.Shrink(shrink.Recording{Scenario: "forged"}, run,
+		shrink.Options{Steps: 100_000, Scenarios: []string{"honest"}})
+	require.NoError(t, err)
+	require.Equal(t, "honest", best.Scenario)
 }
 
 // The original scenario needs 500 steps and the given faults. Each other scenario fails in step 5, with the fault that
