@@ -32,8 +32,9 @@ const (
 	advice    = "if the change is intended, run .ci/regenerate"
 )
 
-// A column of the table is guarded against changes by more than a share of its value plus a margin. Any change to the
-// simulator's draws gives new samples, and the margins allow for that.
+// A column of the table is guarded against changes by more than a share of its value plus a margin. The table records
+// particular runs. The margins absorb a change to a few of them, but not a whole new sample, after which the table must
+// be regenerated. Margins wide enough for that would hide real regressions.
 type column struct {
 	name          string
 	field         int // among the words of a line
