@@ -52,7 +52,7 @@ func guaranteesOfResult(v *check.View, d *disturbance) (rules rule.Set) {
 
 // mayReuseResult reports whether the current call's result may come from another release of the same grant.
 func mayReuseResult(v *check.View) bool {
-	if !v.Call.Repeated && !v.IsShared(v.Call) {
+	if !mayShareRequest(v) {
 		return false
 	}
 	g := v.GrantOf(v.Call.MatchKey)
@@ -163,7 +163,8 @@ func otherConnText(call *facts.Call, reply trace.ConnID) string {
 func checkCommitted(v *check.View, d *disturbance) {
 	e, call := v.Event, v.Call
 	claimsNothing := e.Outcome.InDoubt() || e.Outcome == trace.Declined || call.Release && e.Outcome == trace.NotSent
-	if claimsNothing || v.MayBeForged(call) || v.MayTakeUnmatched(e) || hasResult(v) && v.MayHaveUnparsedReply(call) {
+	mayBeMisled := v.MayBeForged(call) || v.MayTakeUnmatched(e) || hasResult(v) && v.MayHaveUnparsedReply(call)
+	if claimsNothing || mayBeMisled {
 		return
 	}
 	v.Count(rule.Committed)

@@ -40,12 +40,15 @@ func claimsNotSent(v *check.View) bool {
 	return v.Event.Outcome == trace.NotSent || !v.Event.Outcome.InDoubt() && !denied
 }
 
+// mayShareRequest reports whether the current call's request may belong to another release of the same grant.
+func mayShareRequest(v *check.View) bool { return v.Call.Repeated || v.IsShared(v.Call) }
+
 // checkNotSent verifies a call's claim that its request was not sent. If the write is still pending,
 // unwritten.checkWithdrawn verifies the claim later.
 func checkNotSent(v *check.View) {
 	call := v.Call
-	if call.Repeated || v.IsShared(call) {
-		return // The request may belong to another release of the same grant.
+	if mayShareRequest(v) {
+		return
 	}
 	if !call.Sent {
 		v.Count(rule.NotSent)
@@ -89,7 +92,7 @@ func cancelIf(cancelled bool) rule.Set {
 // checkMaybeSent rejects an Indeterminate outcome if the client must know that nothing was sent.
 func checkMaybeSent(v *check.View) {
 	call := v.Call
-	if call.MayBeSent() || call.Repeated || v.IsShared(call) || call.Reply.Kind != trace.Nothing {
+	if call.MayBeSent() || mayShareRequest(v) || call.Reply.Kind != trace.Nothing {
 		return
 	}
 	if call.Release && call.Cancelled {
@@ -98,7 +101,7 @@ func checkMaybeSent(v *check.View) {
 	// A client that works asynchronously may hand a request to an internal thread or buffer and be unable to take it
 	// back. Such a client may report Indeterminate whenever a connection was available, even if the trace shows no
 	// write.
-	hasConn := facts.First(v.Conns, func(conn *facts.Conn) bool { return conn.Open }) != nil
+	hasConn := facts.Any(v.Conns, func(conn *facts.Conn) bool { return conn.Open })
 	if v.HasSlack() && (hasConn || !v.Precedes(v.OpenUntil, call.Start)) {
 		return
 	}
@@ -171,33 +174,47 @@ func (k *unwritten) observe(v *check.View) {
 	}
 }
 
+// recordReturn remembers a returning call whose request may still go out. The call either failed, or took its result
+// from an unmatched reply, which says nothing about the write.
 func (k *unwritten) recordReturn(v *check.View) {
-	switch call := v.Call; {
-	case refusesInvalidCall(v): // A request that appears later belongs to no call, even if the outcome was Failed.
-	case !call.Release && call.Stage == facts.Queued && (!call.Sent || call.Tainted):
-		tag := facts.MatchKey{Key: call.Key, ID: uint64(facts.CeilSeconds(call.Lease))}
-		a := k.acquires.Add(tag)
-		inDoubt := v.Event.Outcome.InDoubt()
-		if inDoubt && call.Cancelled && v.HasSlack() {
-			a.leftAt, inDoubt = v.Now(), false
+	switch call := v.Call; call.Stage {
+	case facts.Queued:
+		mayBeUnwritten := !call.Sent || call.Tainted
+		// A request that appears after a refusal belongs to no call, even if the outcome was Failed.
+		if !call.Release && mayBeUnwritten && !refusesInvalidCall(v) {
+			k.recordAcquire(v, call)
 		}
-		a.mayAppear = a.mayAppear || call.Tainted || inDoubt || hasResult(v)
-		a.cancelled = call.Cancelled
-	case hasResult(v): // The result came from an unmatched reply, and says nothing about the write.
-	case call.Stage == facts.Writing && claimsNotSent(v) && !call.Tainted && !call.Repeated && !v.IsShared(call):
-		k.withdrawn = append(k.withdrawn, withdrawal{call.MatchKey, call.Cancelled})
+	case facts.Writing:
+		if !hasResult(v) && claimsNotSent(v) && !call.Tainted && !mayShareRequest(v) {
+			k.withdrawn = append(k.withdrawn, withdrawal{call.MatchKey, call.Cancelled})
+		}
+	}
+}
+
+func (k *unwritten) recordAcquire(v *check.View, call *facts.Call) {
+	a := k.acquires.Add(facts.MatchKey{Key: call.Key, ID: uint64(facts.CeilSeconds(call.Lease))})
+	a.cancelled = call.Cancelled
+	inDoubt := v.Event.Outcome.InDoubt()
+	leftInBuffer := inDoubt && call.Cancelled && v.HasSlack()
+	if leftInBuffer {
+		a.leftAt = v.Now()
+	}
+	if call.Tainted || hasResult(v) || inDoubt && !leftInBuffer {
+		a.mayAppear = true
 	}
 }
 
 // checkAcquireWithoutCall checks an acquire frame that the simulator could not attribute to an open call.
 func (k *unwritten) checkAcquireWithoutCall(v *check.View) {
 	e := v.Event
+	if owner, _ := v.OwnerOf(e.Owner.N); owner.Sent {
+		return // Already reported by checkNoResend.
+	}
 	returned := k.acquires.Find(facts.MatchKey{Key: int32(e.Key), ID: uint64(facts.Millis(e.Lease))})
-	switch owner, _ := v.OwnerOf(e.Owner.N); {
-	case owner.Sent: // Already reported by checkNoResend.
+	switch {
 	case returned == nil:
 		failUnknownAcquire(v)
-	case returned.mayAppear:
+	case returned.mayAppear: // The call made no claim that this request contradicts.
 	case returned.leftAt.Step != 0:
 		if v.Conn != nil && v.Precedes(returned.leftAt, v.Conn.DialedAt) {
 			v.Fail(rule.Cancel, facts.RefOfKind(trace.CancelCalled),

@@ -72,3 +72,6 @@ func First[E any](list []E, matches func(*E) bool) *E {
 	}
 	return nil
 }
+
+// Any reports whether any element of list matches.
+func Any[E any](list []E, matches func(*E) bool) bool { return First(list, matches) != nil }
