@@ -142,22 +142,17 @@ func (a *acquire) checkRefusal() {
 	}
 	if a.oneIn("other-mistake", 2) {
 		a.key, a.options = "key", client.AcquireOptions{Lease: time.Second}
-		switch a.env.Choose("mistake", 7) {
-		case 0:
-			a.options.Wait = oneOf(a.process, "bad-wait", -1, math.MinInt64, durationMax+1, math.MaxInt64)
-		case 1:
-			a.options.Lease = oneOf(a.process, "short-lease", 0, -time.Second, time.Millisecond-1)
-		case 2:
-			a.options.Lease = oneOf(a.process, "long-lease", durationMax+1, math.MaxInt64)
-		case 3:
-			a.method, a.retry.Tries = oneOf(a.process, "retry-method", retryAcquire, retryDo), -1
-		case 4:
-			a.method, fn = oneOf(a.process, "do-method", clientDo, retryDo), nil
-		case 5:
-			c = nil
-		case 6:
-			c = new(client.Client)
-		}
+		p, o := a.process, &a.options
+		makeMistake := oneOf(p, "mistake",
+			func() { o.Wait = oneOf(p, "bad-wait", -1, math.MinInt64, durationMax+1, math.MaxInt64) },
+			func() { o.Lease = oneOf(p, "short-lease", 0, -time.Second, time.Millisecond-1) },
+			func() { o.Lease = oneOf(p, "long-lease", durationMax+1, math.MaxInt64) },
+			func() { a.method, a.retry.Tries = oneOf(p, "retry-method", retryAcquire, retryDo), -1 },
+			func() { a.method, fn = oneOf(p, "do-method", clientDo, retryDo), nil },
+			func() { c = nil },
+			func() { c = new(client.Client) },
+		)
+		makeMistake()
 	}
 
 	var g *client.Grant

@@ -1,12 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"runtime"
 	"slices"
-	"time"
 
 	"ticketing/client"
 	"ticketing/client/demux"
@@ -118,7 +118,7 @@ func (g *grant) release(ctx context.Context) trace.Outcome {
 	// We usually let the callback return so that Do releases the lock. Sometimes we release the lock ourselves while
 	// the callback is still running.
 	var ending client.Ending
-	failure := trace.Failed // neither Do nor a panic reports why a release failed
+	var failure trace.Outcome
 	if g.leave != nil && !g.oneIn("own-release", 4) {
 		ending = g.releaseByDo(watch)
 	} else {
@@ -127,7 +127,7 @@ func (g *grant) release(ctx context.Context) trace.Outcome {
 
 	switch {
 	case ending == client.NotEnded:
-		return failure
+		return cmp.Or(failure, trace.Failed) // Neither Do nor a panic reports why a release failed.
 	case g.ending != client.NotEnded && ending != g.ending:
 		g.fail("releases of one grant end differently", g.ending, ending)
 	case ending == client.Lost && watch.result.Resent:
@@ -163,9 +163,7 @@ func (g *grant) releaseByDo(w *watch) client.Ending {
 	// Close may have ended the callback or the I/O loop already. Another release may also have ended the grant.
 	if w.result.Kind != demux.EffectComplete && g.closeCalled.IsZero() && g.releases == 1 {
 		g.fail("Do does not release the lock and wait for the result after its function ends")
-		// Sleep until a later step so that the simulator does not mask this report with a vaguer one about a failed
-		// release.
-		time.Sleep(time.Millisecond)
+		return g.releaseUnchecked() // The workload still needs the lock released, and no release has failed.
 	}
 	if !returned {
 		return g.endingAfterPanic(w)
@@ -176,7 +174,7 @@ func (g *grant) releaseByDo(w *watch) client.Ending {
 	return ending
 }
 
-// releaseDirectly calls Release. It returns the Ending and, if that is NotEnded, the outcome of the failure. w must be
+// releaseDirectly calls Release. It returns the Ending, and the outcome of Release's error or OutcomeNone. w must be
 // watching the grant.
 func (g *grant) releaseDirectly(ctx context.Context, w *watch) (ending client.Ending, failure trace.Outcome) {
 	s := span{key: g.Key()}
@@ -203,7 +201,7 @@ func (g *grant) releaseDirectly(ctx context.Context, w *watch) (ending client.En
 
 	switch {
 	case !returned:
-		return g.endingAfterPanic(w), trace.Failed
+		return g.endingAfterPanic(w), trace.OutcomeNone
 	case (err == nil) != (ending != client.NotEnded):
 		g.fail("Release must return either an Ending or an error", ending, err)
 		return client.NotEnded, trace.Failed
@@ -211,7 +209,7 @@ func (g *grant) releaseDirectly(ctx context.Context, w *watch) (ending client.En
 		if s.began > 0 || g.releases == 1 && g.doSpan.began == 0 { // A grant that has ended needs no request.
 			g.checkSpan(&s, endingNames[ending])
 		}
-		return ending, trace.Failed
+		return ending, trace.OutcomeNone
 	}
 
 	failure = g.checkError(ctx, "release", g.Key(), err)
@@ -219,7 +217,7 @@ func (g *grant) releaseDirectly(ctx context.Context, w *watch) (ending client.En
 	switch {
 	case g.traced && s.err != err:
 		g.fail("Release returns another error than Options.Trace got", err, s.err)
-	case w.result.Kind == demux.EffectComplete, errors.Is(err, client.ErrClosed):
+	case w.result.Kind == demux.EffectComplete, errors.Is(err, client.ErrClosed): // The context was not the reason.
 	case wasDone || ctx.Err() == nil:
 		g.fail("Release gives up although its context did not end during the call", err)
 	default:
@@ -229,11 +227,17 @@ func (g *grant) releaseDirectly(ctx context.Context, w *watch) (ending client.En
 }
 
 // endingAfterPanic returns the result of a release whose caller never saw it. It never sends another release.
-func (g *grant) endingAfterPanic(w *watch) (ending client.Ending) {
-	answeredNow := w.result.Outcome == demux.Released || w.result.Outcome == demux.NotFound
+func (g *grant) endingAfterPanic(w *watch) client.Ending {
+	answeredNow := endsGrant(w.result.Outcome)
 	answeredEarlier := !g.monitor.granted[g.id()] // A cancelled release continues in the background.
 	if answeredNow || answeredEarlier {
-		ending, _ = g.Release((&span{key: g.Key()}).attach(context.Background(), "release"))
+		return g.releaseUnchecked()
 	}
+	return client.NotEnded
+}
+
+// releaseUnchecked calls Release without faults, only to learn how the grant ends.
+func (g *grant) releaseUnchecked() client.Ending {
+	ending, _ := g.Release((&span{key: g.Key()}).attach(context.Background(), "release"))
 	return ending
 }

@@ -132,45 +132,61 @@ func (m *monitor) checkTime(now, next demux.Time) {
 
 // checkInput records an input and describes how it violates the [demux.Core] contract. It returns "" for a valid input.
 func (m *monitor) checkInput(in *demux.Input) string {
-	switch c := m.conns[in.Gen]; {
-	case in.Kind == demux.InputAcquire:
+	if in.Gen != 0 {
+		return m.checkConnInput(in)
+	}
+	switch in.Kind {
+	case demux.InputAcquire:
 		if a := m.callOf(in); a != nil {
 			m.acquires[in.Op] = a
 			a.reachedCore(in)
 		}
-	case in.Kind == demux.InputClose:
+	case demux.InputClose:
 		m.closing = true
-	case in.Kind == demux.InputRelease:
+	case demux.InputRelease:
 		m.releases[in.Op] = grantID{in.Key, in.Token}
 		for _, w := range m.watched {
 			if w.grant == m.releases[in.Op] && w.onRequest != nil {
 				w.onRequest()
 			}
 		}
-	case in.Kind == demux.InputCancel && m.releases[in.Op] != grantID{}:
-		return "a release is aborted instead of continuing in the background"
-	case in.Gen == 0:
-	case c == nil:
+	case demux.InputCancel:
+		if _, isRelease := m.releases[in.Op]; isRelease {
+			return "a release is aborted instead of continuing in the background"
+		}
+	}
+	return ""
+}
+
+// checkConnInput is checkInput for an input about a connection.
+func (m *monitor) checkConnInput(in *demux.Input) string {
+	c := m.conns[in.Gen]
+	if c == nil {
 		return "the core gets an input for a connection that has ended"
-	case in.Kind == demux.InputOpened && c.opened:
-		return "a connection opens twice"
-	case in.Kind == demux.InputOpened:
+	}
+	switch in.Kind {
+	case demux.InputOpened:
+		if c.opened {
+			return "a connection opens twice"
+		}
 		c.opened, m.opened = true, true
-	case in.Kind == demux.InputReceived && !c.opened:
-		return "the core gets bytes before their connection opens"
-	case in.Kind == demux.InputReceived && !c.closed:
-		rest, ok := bytes.CutPrefix(c.unread, in.Data)
-		if !ok {
+	case demux.InputReceived:
+		if !c.opened {
+			return "the core gets bytes before their connection opens"
+		}
+		var areNext bool
+		if c.unread, areNext = bytes.CutPrefix(c.unread, in.Data); !areNext && !c.closed {
 			return "the core gets bytes that are not the next that Read returned"
 		}
-		c.unread = rest
-	case in.Kind == demux.InputWrote && !c.writing:
-		return "a write ends that the core did not ask for"
-	case in.Kind == demux.InputWrote:
+	case demux.InputWrote:
+		if !c.writing {
+			return "a write ends that the core did not ask for"
+		}
 		c.writing = false
-	case in.Kind == demux.InputClosed && c.writing:
-		return "a connection ends without the result of its write"
-	case in.Kind == demux.InputClosed:
+	case demux.InputClosed:
+		if c.writing {
+			return "a connection ends without the result of its write"
+		}
 		delete(m.conns, in.Gen)
 		c.ended = true
 		m.checkNothingLost(c)
@@ -201,7 +217,7 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 			}
 		}
 		if grant, ok := m.releases[e.Op]; ok {
-			if e.Outcome == demux.Released || e.Outcome == demux.NotFound {
+			if endsGrant(e.Outcome) {
 				delete(m.granted, grant)
 			}
 			for _, w := range m.watched {
@@ -214,6 +230,9 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 		delete(m.releases, e.Op)
 	}
 }
+
+// endsGrant reports whether a release with outcome o got a reply.
+func endsGrant(o demux.Outcome) bool { return o == demux.Released || o == demux.NotFound }
 
 // writing checks that data reaching the transport matches a write the core requested.
 func (m *monitor) writing(data []byte) {

@@ -72,13 +72,14 @@ func (t *releaseTracker) complete(e *demux.Effect, in *demux.Input) {
 		// later release belongs to.
 		t.unsure = t.unsure || t.promised[grant]
 		t.promised[grant] = true
-	case call.Kind != demux.InputRelease:
-	case e.Outcome == demux.Released || e.Outcome == demux.NotFound:
+	case call.Kind != demux.InputRelease: // No other result of an acquire concerns Close.
+	case endsGrant(e.Outcome):
 		delete(t.promised, grant)
 		delete(t.failed, grant)
-	case !t.closing && call.Promised:
-		delete(t.promised, grant)
 	case !t.closing:
+		if call.Promised {
+			delete(t.promised, grant)
+		}
 	case e.Cause == demux.CauseClosed && e.Op == in.Op:
 		t.unsure = true // if the release arrived after draining finished, Close was not required to send it
 	default:
