@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"ticketing/model/fault"
-	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/model/wire03"
 	"ticketing/sim/adapter"
@@ -19,16 +18,21 @@ import (
 // spoilArgument replaces the key, lease or wait of v's acquire with one that the wire cannot carry. e and in are the
 // results of beginAcquire.
 func (w *workload) spoilArgument(v *caller, e *trace.Event, in *adapter.Input) {
-	switch format, which := w.p.Traits.Wire, w.choose("caller.which-argument", 4); {
-	case which == 0 && w.badLeaseOp(v.client, v.key) == 0:
-		v.badLease = w.drawTooLong(in.Lease, format.MaxLease())
+	const badLease, badWait = 0, 1 // The other two draws spoil the key.
+	traits := &w.p.Traits
+	cancelIsOff := traits.Cancel && !w.enabled(fault.Cancel) // The client can cancel, but this run must not.
+	switch drawn := w.choose("caller.which-argument", 4); {
+	case drawn == badLease && w.badLeaseOp(v.client, v.key) == 0:
+		v.badLease = w.drawTooLong(in.Lease, traits.Wire.MaxLease())
 		in.Lease = v.badLease
-	case which == 1 && !w.p.Traits.Cancel:
-		in.Wait = w.drawTooLong(in.Wait, format.MaxWait())
-	case which == 1 && w.enabled(fault.Cancel):
-		// Give up on a call that is not refused. A client could spend hours redialing, and exhaust the run's steps.
-		in.Wait = w.drawTooLong(in.Wait, format.MaxWait())
-		w.schedule(v, Window{Min: w.p.Traits.LongestTimeout, Max: w.p.Traits.LongestTimeout})
+	case drawn == badWait && !cancelIsOff:
+		in.Wait = w.drawTooLong(in.Wait, traits.Wire.MaxWait())
+		if traits.Cancel {
+			// Give up on a call that is not refused. A client could spend hours redialing, and exhaust the run's steps.
+			w.schedule(v, exactly(traits.LongestTimeout))
+		} else {
+			v.badWaitEnds = w.queue.Now() + clock.Time(in.Wait)*clock.Millisecond
+		}
 	default:
 		in.Key = w.drawBadKey(in.Key)
 	}
@@ -68,13 +72,11 @@ func (w *workload) drawBadKey(key string) string {
 	return bad[w.choose("caller.bad-key", len(bad))]
 }
 
-// allowShortenedWait gives the run time for the acquire written in e if a client that cannot cancel has shortened its
-// wait to the wire's limit. That is correct for a wait that was barely too long. A client that caps longer waits has
-// already violated rule terms, and simulating its hours of waiting would only slow down the sweep.
-func (cs *clients) allowShortenedWait(e *trace.Event) {
-	wait := clock.Time(e.Wait) * clock.Millisecond
-	isLongest := wait == cs.p.Traits.Wire.MaxWait() && cs.enabled(fault.BadArgument)
-	if isLongest && !cs.p.Traits.Cancel && !cs.log.checker.Score().Broken.Has(rule.Terms) {
-		cs.expectWorkUntil(cs.queue.Now() + wait)
+// allowShortenedWait gives the run time for a request that v's client is writing, if v asked for too long a wait and
+// cannot cancel. A client may shorten a wait that is barely too long, because it has to round to whole seconds. A
+// request that ends earlier than that violates rule terms, and simulating its hours would only slow down the sweep.
+func (w *workload) allowShortenedWait(v *caller, wait clock.Time) {
+	if ends := w.queue.Now() + wait; v.badWaitEnds != 0 && v.badWaitEnds-ends <= clock.Second {
+		w.expectWorkUntil(ends)
 	}
 }

@@ -37,7 +37,6 @@ func (cs *clients) emitFramesWritten(c int, k *clientConn) (incomplete []byte) {
 			cs.describeRequest(e, request)
 		}
 		cs.emit()
-		cs.allowShortenedWait(e)
 		at += size
 	}
 	return k.outgoing[at:]

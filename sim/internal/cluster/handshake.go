@@ -39,7 +39,7 @@ func (s *servers) accepted(c int32) {
 		bad := s.dialect.badChallenges
 		s.writeBytes(c, bad[s.choose("server.challenge", len(bad))])
 	case node == s.server.Leader && s.maybeInject(fault.SlowAdmission, at):
-		s.arm(s.firstSlot[lateChallenge]+int(c), Window{Min: s.p.Server.Admission, Max: s.p.Server.Admission})
+		s.arm(s.firstSlot[lateChallenge]+int(c), exactly(s.p.Server.Admission))
 	case s.maybeInject(fault.LateChallenge, at):
 		s.arm(s.firstSlot[lateChallenge]+int(c), s.p.Server.ChallengeDelay)
 	default:

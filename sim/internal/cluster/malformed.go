@@ -76,12 +76,13 @@ func (b *byzantine) malformed() {
 func (b *byzantine) corrupt() {
 	bad := append(b.out, b.frame...)
 	at := b.choose("byzantine.position", len(bad))
+	const flipBit, breakLine, dropByte = 0, 1, 2
 	switch b.choose("byzantine.corrupt", 4) {
-	case 0:
+	case flipBit:
 		bad[at] ^= 1 << b.choose("byzantine.bit", 8)
-	case 1:
+	case breakLine:
 		bad[at] = lineFeed
-	case 2:
+	case dropByte:
 		bad = slices.Delete(bad, at, at+1)
 	default:
 		bad = slices.Insert(bad, at, bad[at])

@@ -59,7 +59,7 @@ func (n *nemesis) start() {
 	case p.Burst.Max == 0:
 		// The run has no bursts.
 	case p.OnceAt > 0:
-		n.arm(n.firstSlot[nemesisTurn], Window{Min: p.OnceAt, Max: p.OnceAt})
+		n.arm(n.firstSlot[startOfBurst], exactly(p.OnceAt))
 	case p.BurstFirst || n.choose("nemesis.first-burst", 5) == 0:
 		n.beginBurst()
 	default:
@@ -124,11 +124,6 @@ func (n *nemesis) armNextTurn() {
 	n.arm(n.firstSlot[nemesisTurn], n.p.Nemesis.Every)
 }
 
-// freezeLeaderIn schedules a turn that freezes the leader at the end of the recovery phase; see Params.FreezeIn.
-func (n *nemesis) freezeLeaderIn(delay clock.Time) {
-	n.arm(n.firstSlot[nemesisTurn], Window{Min: delay, Max: delay})
-}
-
 // turnFaults lists the faults that the nemesis considers on each turn, in order. The function paired with each fault
 // injects it, provided that there is a suitable target.
 var turnFaults = [...]struct {
@@ -152,15 +147,6 @@ var turnFaults = [...]struct {
 
 // act runs one nemesis turn, giving each fault in turnFaults one chance to occur.
 func (n *nemesis) act() {
-	if n.healthy && n.workload.recovery.stage >= freezingLeader {
-		n.servers.freezeLeader()
-		return
-	}
-	if n.healthy { // This must be the turn scheduled for NemesisParams.OnceAt, which starts the burst.
-		n.beginBurst()
-		return
-	}
-
 	n.turnsLeft--
 	for _, f := range &turnFaults {
 		if n.draws(f.fault) {

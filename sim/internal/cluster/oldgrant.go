@@ -30,13 +30,11 @@ func (b *byzantine) maybeRepeatOldGrant(c int32) {
 	//   - The newest grant has the highest token. Some clients protect untracked locks by never releasing tokens below
 	//     a high-water mark. If the mark is too low, this grant is the first to lose that protection.
 	//   - A random grant covers any other bugs.
-	holder := oldest
-	switch b.choose("byzantine.any-old-grant", 3) {
-	case 1:
+	const atRandom = -1
+	holder := oneOf(b, "byzantine.any-old-grant", oldest, atRandom, newest)
+	if holder == atRandom {
 		holds := func(k int) bool { return s.callerHoldsLock(client, k) }
 		holder = b.chooseWhere("byzantine.which-grant", b.p.allCallers(), holds)
-	case 2:
-		holder = newest
 	}
 	key := s.clients.workload.of(client, holder).key
 	lock := &s.server.Locks[key]

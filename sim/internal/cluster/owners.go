@@ -6,6 +6,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/engine/clock"
 )
 
 // An ownerTable maps each owner ID to the client and acquire that used it. It treats owner IDs as opaque.
@@ -68,7 +69,7 @@ func (cs *clients) recordOwner(c int16, m *wire.Message) {
 
 	op := cs.callOfAcquire(c, m)
 	cs.owners[m.Owner] = ownerEntry{client: c, op: op}
-	cs.workload.noteWritten(int(c), op)
+	cs.workload.noteWritten(int(c), op, clock.Time(m.Wait)*clock.Second)
 }
 
 // callOfAcquire returns the call that produced an acquire request, or 0 if there is none. Clients that implement

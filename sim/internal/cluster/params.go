@@ -16,6 +16,9 @@ const maxCallers = 2048
 // A Window is the inclusive range from which a delay is drawn.
 type Window struct{ Min, Max clock.Time }
 
+// exactly returns the window that contains only the given delay.
+func exactly(delay clock.Time) Window { return Window{Min: delay, Max: delay} }
+
 // Params configures one run.
 type Params struct {
 	Scenario string // name of the scenario that drew the parameters

@@ -251,7 +251,7 @@ func (w *workload) beginTurn() (begun bool) {
 		for k := 0; k < w.perClient && calls > 0; k++ {
 			if v := w.of(c, k); eligible(v) {
 				v.state = recovering
-				w.schedule(v, Window{Min: at, Max: at})
+				w.schedule(v, exactly(at))
 				at += gap
 				w.working[c]++
 				calls--
@@ -263,7 +263,7 @@ func (w *workload) beginTurn() (begun bool) {
 		w.expectWorkUntil(w.queue.Now() + delay)
 	}
 	if begun && w.recovery.stage == freezingLeader {
-		w.nemesis.freezeLeaderIn(delay + w.p.FreezeIn)
+		w.arm(w.firstSlot[leaderFreeze], exactly(delay+w.p.FreezeIn))
 	}
 	return begun
 }
@@ -364,7 +364,7 @@ func (w *workload) holdInRecovery(v *caller, mayRelease bool) {
 	r.clients[v.client].served = true
 	keeps := r.stage == blockingKey || r.stage == blockingAgain || r.stage == gettingLock && !w.p.NoExpiry
 	if mayRelease && !keeps {
-		w.schedule(v, Window{Min: w.p.recoveryGap(), Max: w.p.recoveryGap()})
+		w.schedule(v, exactly(w.p.recoveryGap()))
 		return
 	}
 	v.keeps = mayRelease
@@ -389,7 +389,7 @@ func (w *workload) maybeRepeatAttempt(v *caller) (scheduled bool) {
 	if t.repeated {
 		delay := w.p.Server.Admission + w.p.Traits.ShortestTimeout/2
 		v.state = recovering
-		w.schedule(v, Window{Min: delay, Max: delay})
+		w.schedule(v, exactly(delay))
 	}
 	return t.repeated
 }

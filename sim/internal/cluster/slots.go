@@ -19,7 +19,9 @@ const (
 	heldReply                     // per connection: delayed replies
 	leaderTimer                   // the next expiry of a lease or wait
 	election                      // the end of an election
-	nemesisTurn                   // the nemesis's next turn
+	startOfBurst                  // the start of the run's only fault burst; see NemesisParams.OnceAt
+	nemesisTurn                   // the nemesis's next turn in the current fault burst
+	leaderFreeze                  // the leader's freeze at the end of the recovery phase; see Params.FreezeIn
 	nodeRestart                   // the crashed node's restart
 	endOfPause                    // the end of the current process pause
 	endOfBurst                    // the end of the current fault burst
@@ -39,6 +41,12 @@ type slotUse struct {
 func (c *Cluster) slotUses() [numSlotKinds]slotUse {
 	e, p := &c.env, &c.env.p
 	one := func() int { return 1 }
+	oneUnlessScope := func() int { // Even an idle slot would lengthen every state that the model checker encodes.
+		if p.IsScope() {
+			return 0
+		}
+		return 1
+	}
 	perClient := func() int { return p.Clients }
 	sessionHost := func(conn int) network.Host { return network.Host(c.servers.server.Sessions[conn].Node) }
 
@@ -70,11 +78,13 @@ func (c *Cluster) slotUses() [numSlotKinds]slotUse {
 			fire:  func(int) { c.servers.expire() },
 			host:  func(int) network.Host { return network.Host(c.servers.server.Leader) },
 		},
-		election:    {count: one, fire: func(int) { c.servers.elect() }},
-		nemesisTurn: {count: one, fire: func(int) { c.nemesis.act() }},
-		nodeRestart: {count: one, fire: func(int) { c.nemesis.restartNode() }},
-		endOfPause:  {count: one, fire: func(int) { c.nemesis.endPause() }},
-		endOfBurst:  {count: one, fire: func(int) { c.nemesis.endBurst() }},
+		election:     {count: one, fire: func(int) { c.servers.elect() }},
+		startOfBurst: {count: oneUnlessScope, fire: func(int) { c.nemesis.beginBurst() }},
+		nemesisTurn:  {count: one, fire: func(int) { c.nemesis.act() }},
+		leaderFreeze: {count: oneUnlessScope, fire: func(int) { c.servers.freezeLeader() }},
+		nodeRestart:  {count: one, fire: func(int) { c.nemesis.restartNode() }},
+		endOfPause:   {count: one, fire: func(int) { c.nemesis.endPause() }},
+		endOfBurst:   {count: one, fire: func(int) { c.nemesis.endBurst() }},
 		networkSlot: {
 			count: c.net.Slots,
 			fire:  func(i int) { c.deliver(c.net.Take(&e.queue, e.src, e.firstSlot[networkSlot]+i)) },

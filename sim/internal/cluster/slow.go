@@ -41,7 +41,7 @@ func (s *servers) drawWorkTime(n int16) Window {
 		return s.p.Server.Work
 	}
 	s.clients.hitIf(len(s.server.Nodes[n].Proposals) >= 4, probeBacklog)
-	return Window{Min: s.slow.work, Max: s.slow.work}
+	return exactly(s.slow.work)
 }
 
 // slowDown makes node n slow for the rest of the burst.

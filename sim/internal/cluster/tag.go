@@ -5,6 +5,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/model/wire03"
+	"ticketing/sim/engine/clock"
 )
 
 // A tag identifies an acquire by its arguments. The trace must show which call produced each acquire request, but some
@@ -32,10 +33,12 @@ func (w *workload) acquireOp(t tag) trace.OpID {
 	return 0
 }
 
-// noteWritten records that client c is writing the request for acquire op. It does nothing if op is not pending.
-func (w *workload) noteWritten(c int, op trace.OpID) {
+// noteWritten records that client c is writing a request with the given wait for acquire op. It does nothing if op is
+// not pending.
+func (w *workload) noteWritten(c int, op trace.OpID, wait clock.Time) {
 	if v, _ := w.findOpenCall(c, op); v != nil {
 		v.written = true
+		w.allowShortenedWait(v, wait)
 	}
 }
 

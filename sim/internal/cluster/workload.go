@@ -78,6 +78,9 @@ type caller struct {
 	badLease uint32   `state:"unused: the core gets no bad arguments"` // the latest acquire's lease, if too long
 	attempts attempts `state:"unused: only guests retry"`              // of the latest acquire
 
+	// badWaitEnds is when the latest acquire's wait ends, if that wait is too long and the caller cannot cancel.
+	badWaitEnds clock.Time `state:"unused: the core gets no bad arguments"`
+
 	// cancelledBy is the fault that scheduled the pending acquire's cancellation. The zero value means fault.Cancel.
 	cancelledBy fault.Fault `state:"unused: preemption"`
 
@@ -308,7 +311,7 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *a
 	v.state = acquiring
 	v.open |= 1 << trace.PartAcquire
 	v.returned, v.written, v.promised, v.cancelledBy = 0, false, false, fault.None
-	v.badLease, v.attempts = 0, attempts{}
+	v.badLease, v.badWaitEnds, v.attempts = 0, 0, attempts{}
 
 	in := w.clients.newInput(adapter.Acquire)
 	in.Op = trace.OpOf(v.index, trace.PartAcquire)
@@ -331,12 +334,7 @@ func (w *workload) drawWaitAndLease() (wait, lease uint32) {
 	wait = p.WaitsMax
 	lease = p.LeaseMin
 	if p.WaitsMax > 0 {
-		switch w.choose("caller.wait", 3) {
-		case 1:
-			wait /= 8
-		case 2:
-			wait = 0
-		}
+		wait = [...]uint32{wait, wait / 8, 0}[w.choose("caller.wait", 3)]
 	}
 	if p.LeaseMax > p.LeaseMin {
 		lease += uint32(uint64(w.choose("caller.lease", 4)) * uint64(p.LeaseMax-p.LeaseMin) / 3)

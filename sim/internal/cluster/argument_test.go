@@ -1,0 +1,80 @@
+package cluster_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/model/fault"
+	"ticketing/model/rule"
+	"ticketing/model/trace"
+	"ticketing/model/wire03"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
+	"ticketing/sim/engine/choice"
+	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/seedtest"
+	"ticketing/sim/spec"
+)
+
+// capping is a client that caps a wait at the wire's limit, and refuses the other bad arguments.
+type capping struct{ adapter.Client }
+
+func (c capping) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, error) {
+	const longest = wire03.MaxSeconds * 1000
+	if in.Kind == adapter.Acquire && (in.Lease > longest || !wire03.ValidKey([]byte(in.Key))) {
+		return []adapter.Effect{{Kind: adapter.Return, Op: in.Op, Outcome: trace.Refused}}, nil
+	}
+	in.Wait = min(in.Wait, longest)
+	return c.Client.Step(now, in)
+}
+
+// playCapping runs a few acquires, half of them with a bad argument, on a capping client that cannot cancel.
+func playCapping(seed uint64, ops int, prepare func(*cluster.Cluster)) *cluster.Cluster {
+	a := &adapter.Adapter{
+		New:    func() adapter.Client { return capping{core.Default.New()} },
+		Traits: func(any) trace.Traits { return trace.Traits{Shutdown: true} },
+	}
+	calm, _ := scenario.Find("calm")
+	var src choice.Seeded
+	src.Reset(seed)
+	p := calm.Draw(&src, a, spec.Spec{Clients: 1, Callers: 1, Ops: ops})
+	p.Rates[fault.BadArgument] = choice.ProbOne / 2
+
+	c := cluster.New(a)
+	prepare(c)
+	for c.Reset(&p, &src); c.Step() && !c.Overdue(); {
+	}
+	return c
+}
+
+func TestOnlyAWaitThatIsBarelyTooLongExtendsTheRun(t *testing.T) {
+	const limit = wire03.MaxSeconds * time.Second
+	for _, barely := range []bool{true, false} {
+		var c *cluster.Cluster
+		seedtest.Find(t, 2000, "passes such a wait", func(seed uint64) bool {
+			var wait time.Duration
+			c = playCapping(seed, 1, func(c *cluster.Cluster) {
+				c.SetTrace(func(e *trace.Event) {
+					if e.Kind == trace.AcquireCalled {
+						wait = max(wait, time.Duration(e.Wait)*time.Millisecond)
+					}
+				})
+			})
+			return barely && wait == limit+time.Second || !barely && wait == 24*time.Hour
+		})
+		require.Equal(t, barely, c.QuiescentBy() > limit)
+	}
+}
+
+func TestRunDoesNotDependOnTheChecks(t *testing.T) {
+	seedtest.Find(t, 2000, "is extended although it violates terms", func(seed uint64) bool {
+		checked := playCapping(seed, 16, func(*cluster.Cluster) {})
+		unchecked := playCapping(seed, 16, (*cluster.Cluster).DisableChecks)
+		require.Equal(t, checked.Hash(), unchecked.Hash(), "seed %d", seed)
+		require.Equal(t, checked.QuiescentBy(), unchecked.QuiescentBy(), "seed %d", seed)
+		return checked.Score().Broken.Has(rule.Terms) && checked.QuiescentBy() > wire03.MaxSeconds*time.Second
+	})
+}
