@@ -51,11 +51,15 @@ func (o *observer) check(want goal) error {
 // show replays and re-records f. The lost error is nil if the run passes and reaches want, even if it diverges from f.
 func (o *observer) show(f *replay.File, want goal) (again *replay.File, diverged bool, lost error) {
 	o.run = run{}
-	again, res, err := f.Replay(o.runner, o.config())
-	if res.Verdict != sim.Pass {
-		return again, err != nil, fmt.Errorf("got %s: %q", res.ID(), res.Evidence)
+	replayed, err := f.Replay(o.runner, o.config())
+	if err != nil {
+		return f, false, err
 	}
-	return again, err != nil, o.check(want)
+	again, diverged = replayed.File, replayed.Diverged != nil
+	if res := replayed.Result; res.Verdict != sim.Pass {
+		return again, diverged, fmt.Errorf("got %s: %q", res.ID(), res.Evidence)
+	}
+	return again, diverged, o.check(want)
 }
 
 // search returns a short passing run that reaches want, or nil if it finds none within its limit. Most candidates reuse

@@ -86,7 +86,10 @@ func requirePass(t *testing.T, name string, file *replay.File) {
 func regression(name string, file *replay.File, client *adapter.Adapter) (r sweep.Replayed, problem string) {
 	s := sweep.NewSession(client)
 	defer s.Close()
-	if r = s.Replay(file, false); r.State == sweep.Unreadable {
+	r, err := s.Replay(file, false)
+	if err != nil {
+		problem = err.Error()
+	} else if r.State == sweep.Unreadable {
 		problem = r.Why
 	} else if r.Fails() {
 		problem = fmt.Sprintf("%s %s; a run fails with %s\n", name, r.State, r.Result.ID()) +
@@ -140,9 +143,10 @@ func TestSearchStopsAtFailure(t *testing.T) {
 	found := o.search(&replay.File{Spec: sim.Spec{Scenario: "calm"}}, unreachable, nearbyRuns)
 	require.NotNil(t, found)
 
-	_, res, _ := found.Replay(faulty, sim.Config{})
-	require.Equal(t, sim.Violation, res.Verdict)
-	require.Equal(t, found.ID(), res.ID())
+	again, err := found.Replay(faulty, sim.Config{})
+	require.NoError(t, err)
+	require.Equal(t, sim.Violation, again.Result.Verdict)
+	require.Equal(t, found.ID(), again.Result.ID())
 }
 
 // open returns the client that a file names.

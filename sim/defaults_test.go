@@ -10,6 +10,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/simtest/seedtest"
@@ -30,19 +31,16 @@ func durations(v reflect.Value) map[string]*time.Duration {
 	return all
 }
 
-// otherDefault is a core in which the default of one timeout is a little longer.
-type otherDefault struct {
-	*demux.Machine
-	timeout string
-}
-
-func (c otherDefault) Reset(o demux.Options) {
-	isDefault := *durations(reflect.ValueOf(&o).Elem())[c.timeout] == 0
-	o, _ = o.WithDefaults()
-	if isDefault {
-		*durations(reflect.ValueOf(&o).Elem())[c.timeout] += 5 * time.Millisecond
-	}
-	c.Machine.Reset(o)
+// withLongerDefault returns a core in which the default of one timeout is a little longer.
+func withLongerDefault(timeout string) *adapter.Adapter {
+	return core.New(func(o demux.Options) (demux.Core, error) {
+		isDefault := *durations(reflect.ValueOf(&o).Elem())[timeout] == 0
+		o, _ = o.WithDefaults()
+		if isDefault {
+			*durations(reflect.ValueOf(&o).Elem())[timeout] += 5 * time.Millisecond
+		}
+		return demux.New(o)
+	})
 }
 
 // conduct returns a hash of what happens in a seed of the mix. Unlike the hash of the run, it leaves out the timers
@@ -66,11 +64,7 @@ func TestSweepReachesEveryDefaultTimeout(t *testing.T) {
 	timeouts := durations(reflect.ValueOf(new(demux.Options)).Elem())
 	delete(timeouts, "Backoff.Own.Cap") // It takes eight connections in a row that pass the check and answer nothing.
 	for timeout := range timeouts {
-		changed := sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
-			c := otherDefault{new(demux.Machine), timeout}
-			c.Reset(o)
-			return c, nil
-		}))
+		changed := sim.NewRunner(withLongerDefault(timeout))
 
 		// About one seed in 600 reaches the rarest timeouts.
 		seedtest.Find(t, 30_000, "reaches the default of "+timeout, func(seed uint64) bool {

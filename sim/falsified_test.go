@@ -78,11 +78,6 @@ func (l *falsifying) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	return effects
 }
 
-func (l *falsifying) Reset(o demux.Options) {
-	l.Core.Reset(o)
-	l.left = 3
-}
-
 // The invariants detect nearly all changes, and the linearizability checker those that a history can show.
 func TestFalsifiedOutcomesAreFound(t *testing.T) {
 	for i := range changes {

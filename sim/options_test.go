@@ -45,15 +45,10 @@ func (c constantFields) observe(path string, v reflect.Value) {
 	}
 }
 
-// An observedCore shows the options and inputs of a core to constantFields.
+// An observedCore shows the inputs of a core to constantFields.
 type observedCore struct {
 	*demux.Machine
 	fields constantFields
-}
-
-func (c observedCore) Reset(o demux.Options) {
-	visitFields("Options", reflect.ValueOf(o), c.fields.observe)
-	c.Machine.Reset(o)
 }
 
 func (c observedCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
@@ -69,6 +64,7 @@ func TestSweepVariesEveryOptionAndInput(t *testing.T) {
 	visitFields("Input", reflect.ValueOf(demux.Input{}), add)
 
 	r := sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
+		visitFields("Options", reflect.ValueOf(o), fields.observe)
 		m, err := demux.New(o)
 		return observedCore{m, fields}, err
 	}))

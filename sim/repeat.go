@@ -26,11 +26,18 @@ type variation struct {
 	runs    int    // number of repetitions; fewer for a slow client or a long run
 	how     string // completes "the second run ..."
 	suspect string // likely cause of a difference; completes "look for ..."
-	prepare func(r *Runner, c *Config, first *Result, i int) error
-
-	exact         bool // nothing is varied, so any difference means the seed is not reproducible
-	usesOtherRuns bool // involves other simulations or copies, so it cannot explain a failure in the first run
+	kind    variationKind
 }
+
+// A variationKind is what a variation does differently from the first run.
+type variationKind int
+
+const (
+	exact          variationKind = iota // nothing, so any difference means that the seed is not reproducible
+	keepReads                           // see Config.keepReads
+	followOtherRun                      // another seed runs first
+	copyCluster                         // see Config.CloneEvery
+)
 
 // variations returns the ways in which a run is repeated to check that it is deterministic. The order matters for
 // diagnosis: by the time one variation fails, the earlier ones have ruled out other causes.
@@ -40,67 +47,37 @@ func variations(s Spec) []variation {
 			runs:    1,
 			how:     "is an exact repetition, with new processes",
 			suspect: "an input of the driver that is not simulated, such as a file",
-			prepare: func(*Runner, *Config, *Result, int) error { return nil },
-			exact:   true,
 		}}
 	}
 	return []variation{
 		{
 			runs:    64, // a two-entry map iterates in a different order only one time in eight
-			how:     "is an exact repetition, with new clients",
+			how:     "is an exact repetition",
 			suspect: "a dependence on map order, real time or a package variable",
-			prepare: func(r *Runner, _ *Config, _ *Result, _ int) error { return r.Close() },
-			exact:   true,
 		},
 		{
 			runs:    1,
 			how:     "does not reuse the buffer of a read",
 			suspect: "a client that keeps Input.Data after Step has returned, instead of a copy",
-			prepare: func(r *Runner, c *Config, _ *Result, _ int) error {
-				c.keepReads = true
-				return r.Close()
-			},
+			kind:    keepReads,
 		},
 		{
-			runs:          18,
-			how:           "follows other simulations",
-			suspect:       "state that outlasts a simulation: an incomplete Reset, or a package variable",
-			prepare:       runPredecessor,
-			usesOtherRuns: true,
+			runs:    12,
+			how:     "follows other simulations",
+			suspect: "state that outlasts a simulation, such as a package variable",
+			kind:    followOtherRun,
 		},
 		{
 			runs:    3,
 			how:     "continues on copies of the cluster",
 			suspect: "state that the client's CopyFrom omits, or shares with the original",
-			prepare: func(_ *Runner, c *Config, first *Result, i int) error {
-				c.CloneEvery = max(1, min(first.CloneInterval(), comparedSteps/copiesPerRun)>>i)
-				return nil
-			},
-			usesOtherRuns: true,
+			kind:    copyCluster,
 		},
 	}
 }
 
 // CloneInterval returns a value for [Config.CloneEvery] that copies the cluster a few times during r's run.
 func (r *Result) CloneInterval() int64 { return r.Steps/copiesPerRun + 1 }
-
-// runPredecessor runs a different seed on r, to test whether state left in the clients affects the next run. Successive
-// values of i cycle through three kinds of run:
-//
-//   - a run of the default scenario mix
-//   - a run of the same scenario as the original
-//   - a run that is stopped halfway, leaving entries in the clients' tables
-func runPredecessor(r *Runner, again *Config, first *Result, i int) error {
-	c := Config{Spec: first.Spec, Known: again.Known, StepsMax: comparedSteps}
-	switch i % 3 {
-	case 0:
-		c.Scenario = spec.Mix
-	case 2:
-		c.StepsMax = min(first.Steps/2+1, c.StepsMax)
-	}
-	_, err := r.Run(first.Seed-1-uint64(i/3), c)
-	return err
-}
 
 // A baseline is the recorded first run that repetitions are compared against.
 type baseline struct {
@@ -124,16 +101,14 @@ func (r *Runner) runRepeatedly(seed uint64, c Config) (Result, error) {
 	other.OnStep = r.OnStep
 	defer other.Close()
 	for _, v := range variations(b.result.Spec) {
-		if v.usesOtherRuns && b.result.Verdict == Violation {
+		// Other simulations and copies cannot explain a failure in the first run.
+		usesOtherRuns := v.kind == followOtherRun || v.kind == copyCluster
+		if usesOtherRuns && b.result.Verdict == Violation {
 			continue
 		}
 		runs := min(v.runs, int(variationSteps/(b.result.Steps+1))) / max(1, r.adapter.Cost)
 		for i := range max(1, runs) {
-			again := b.config
-			if err := v.prepare(other, &again, &b.result, i); err != nil {
-				return Result{}, err
-			}
-			d, err := b.compare(other, again)
+			d, err := b.repeat(other, &v, i)
 			if err != nil {
 				return Result{}, err
 			}
@@ -145,11 +120,8 @@ func (r *Runner) runRepeatedly(seed uint64, c Config) (Result, error) {
 	return b.result, nil
 }
 
-// runBaseline runs a simulation with new clients and records it.
+// runBaseline runs a simulation and records it.
 func (r *Runner) runBaseline(seed uint64, c Config) (b baseline, err error) {
-	if err := r.Close(); err != nil {
-		return b, err
-	}
 	c.Repeat = false
 	c.FailFast = true
 	stepsMax := min(comparedSteps, cmp.Or(c.StepsMax, comparedSteps))
@@ -182,6 +154,26 @@ type difference struct {
 	results [2]Result
 	events  [2]*trace.Event // each run's first differing event, or nil if the run had already ended
 	atStart bool            // a client's initial deadline differed
+}
+
+// repeat makes the ith repetition of variation v on r, and returns the first difference, or nil if there is none.
+func (b *baseline) repeat(r *Runner, v *variation, i int) (*difference, error) {
+	c := b.config
+	switch v.kind {
+	case keepReads:
+		c.keepReads = true
+	case copyCluster:
+		c.CloneEvery = max(1, min(b.result.CloneInterval(), comparedSteps/copiesPerRun)>>i)
+	case followOtherRun:
+		earlier := Config{Spec: c.Spec, Known: c.Known, StepsMax: comparedSteps}
+		if i%2 == 0 { // Alternate between the default mix and the original's scenario.
+			earlier.Scenario = spec.Mix
+		}
+		if _, err := r.Run(b.result.Seed-1-uint64(i/2), earlier); err != nil {
+			return nil, err
+		}
+	}
+	return b.compare(r, c)
 }
 
 // compare repeats the baseline run on r and returns the first difference, or nil if there is none.
@@ -238,7 +230,7 @@ var clientOutputs = []trace.Kind{
 // nondeterminism.
 func (d *difference) result(v *variation) Result {
 	res, f := d.results[0], d.failure(v)
-	byChance := v.exact && d.results[1].ID() != res.ID()
+	byChance := v.kind == exact && d.results[1].ID() != res.ID()
 	if res.Verdict == Violation && f.Property == adapter.PropertyDeterminism && !byChance {
 		res.addViolation(f)
 		res.Evidence = append(res.Evidence,

@@ -52,8 +52,6 @@ type Result struct {
 	Steps int64      `json:"steps"`      // number of steps taken
 	Ops   int64      `json:"operations"` // number of operations in the history
 
-	// FailFast records whether [Config.FailFast] was set.
-	FailFast bool `json:"-"`
 	// Score records which of the selected invariants the run exercised and which it violated.
 	Score invariant.Score `json:"-"`
 	// Injected is the set of faults injected during the run.
@@ -77,8 +75,9 @@ func (r *Result) Crashed() bool { return property.IsCrash(r.Property) }
 
 // SameRun reports whether r and other have the same trace, and the same verdict for the same reasons.
 func (r *Result) SameRun(other *Result) bool {
-	// Quoted logs and driver errors can contain process IDs and addresses, which vary from run to run.
-	mayVary := r.Driver != "" || r.Failure != nil && r.Failure.QuotesLog
+	// Quoted logs and driver errors can contain process IDs and addresses, which vary from run to run. So does the stack
+	// at which a hang is stopped.
+	mayVary := r.Driver != "" || r.Crashed() || r.Failure != nil && r.Failure.QuotesLog
 	return r.ID() == other.ID() && r.Hash == other.Hash && r.Steps == other.Steps && r.Score == other.Score &&
 		slices.Equal(r.Violations, other.Violations) && (mayVary || slices.Equal(r.Evidence, other.Evidence))
 }

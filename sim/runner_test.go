@@ -9,6 +9,7 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
@@ -34,11 +35,6 @@ func (d *deaf) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	return d.Core.Step(now, in)
 }
 
-func (d *deaf) Reset(o demux.Options) {
-	d.read = 0
-	d.Core.Reset(o)
-}
-
 func newDeaf(o demux.Options) (demux.Core, error) {
 	m, err := demux.New(o)
 	return &deaf{Core: m}, err
@@ -61,6 +57,23 @@ func TestHooksChangeNothing(t *testing.T) {
 	require.Greater(t, events, int(want.Steps))
 	require.Positive(t, crossings)
 	require.False(t, inside)
+}
+
+func TestOnlySandboxedClientsServeSeveralRuns(t *testing.T) {
+	for sandboxed, want := range map[bool]int{false: 3, true: 1} {
+		a, created := *core.Default, 0
+		a.Sandboxed = sandboxed
+		a.New = func() adapter.Client {
+			created++
+			return core.Default.New()
+		}
+		r := NewRunner(&a)
+		for seed := range uint64(3) {
+			_, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Clients: 1, Ops: 2}})
+			require.NoError(t, err)
+		}
+		require.Equal(t, want, created, "sandboxed: %v", sandboxed)
+	}
 }
 
 func TestCounters(t *testing.T) {
@@ -103,7 +116,6 @@ func (r *restless) Deadline() demux.Time                  { return r.now + 1e9 }
 func (r *restless) AcquireOf(uint64) demux.OpID           { return 0 }
 func (r *restless) CopyFrom(src demux.Core)               { *r = *src.(*restless) }
 func (r *restless) AppendState(demux.Time, []byte) []byte { return nil }
-func (r *restless) Reset(demux.Options)                   { r.now = 0 }
 
 func TestClusterMustBecomeQuiescent(t *testing.T) {
 	r := NewRunner(core.New(func(demux.Options) (demux.Core, error) { return &restless{}, nil }))

@@ -55,12 +55,9 @@ type Config struct {
 	// copying code that the model checker relies on: a correct copy does not change the result. CloneEvery is ignored
 	// unless the client implements [adapter.Cloner].
 	CloneEvery int64
-	// NewClients makes the Runner create new clients instead of reusing them, in case a buggy Reset leaves state behind
-	// from an earlier run. It is ignored for sandboxed clients, which always start from a clean state.
-	NewClients bool
-	// Repeat checks that the run is deterministic. The simulation runs once with new clients and is then repeated up to
-	// a hundred times. Some repetitions are exact. Others make a change that should not matter: they use fresh read
-	// buffers, run after other simulations, or continue on a copy of the cluster.
+	// Repeat checks that the run is deterministic. The simulation runs once and is then repeated up to 80 times. Some
+	// repetitions are exact. Others make a change that should not matter: they use fresh read buffers, run after other
+	// simulations, or continue on a copy of the cluster.
 	//
 	// The first difference is reported as a "client-determinism" or "nondeterminism" failure. If the original run
 	// already breaks a rule, that violation remains the verdict.

@@ -62,11 +62,6 @@ func (c *chain) remove(s side, slot int32) {
 	e.n--
 }
 
-func (c *chain) reset() {
-	c.links = c.links[:0]
-	c.ends = [numSides]ends{}
-}
-
 func (c *chain) copyFrom(src *chain) {
 	c.links = append(c.links[:0], src.links...)
 	c.ends = src.ends

@@ -107,7 +107,6 @@ func checkOption[T any](t *testing.T, o *Options, name string, field *T, valid, 
 		_, err := New(*o)
 		require.ErrorContains(t, err, "demux: option "+name+" ", "WithDefaults must reject %s = %v", name, v)
 		require.NotContains(t, fmt.Sprintf("%v %#v", err, err), "hu", "the error quotes the secret")
-		require.Panics(t, func() { new(Machine).Reset(*o) })
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 // SetProbes makes the Machine record coverage probe hits in c. If c is nil, which is the default, nothing is recorded.
-// Reset and CopyFrom do not change this setting.
+// CopyFrom does not change this setting.
 func (m *Machine) SetProbes(c *probe.Counts) { m.probes = c }
 
 // count records a hit on coverage probe p. It never affects the Machine's behavior.

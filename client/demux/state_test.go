@@ -77,10 +77,10 @@ func TestCloneSharesNoMemory(t *testing.T) {
 // The encoding depends neither on the origin of the clock nor on the layout of the tables.
 func TestEncodingIsCanonical(t *testing.T) {
 	const shift = 12345 * Time(time.Second)
-	shifted := new(Machine)
 	for seed := range uint64(100) {
 		d := newRandomLoop(t, variedOptions(seed), splitmix(seed))
-		shifted.Reset(variedOptions(seed))
+		shifted, err := New(variedOptions(seed))
+		require.NoError(t, err)
 		d.observe = func(now Time, in *Input, effects []Effect) {
 			moved := *in
 			if moved.Deadline != 0 {
@@ -176,15 +176,11 @@ func TestSmallStateIsShort(t *testing.T) {
 	require.Less(t, len(h.m.AppendState(h.now, nil)), 150)
 }
 
-// Neither the caller of New nor a clone can change a Machine's addresses.
+// The caller of New cannot change a Machine's addresses.
 func TestAddrsAreNotShared(t *testing.T) {
 	o := smallOptions()
 	m, err := New(o)
 	require.NoError(t, err)
-	clone := new(Machine)
-	clone.CopyFrom(m)
-
 	o.Addrs[0] = "other:1"
-	clone.Reset(o)
 	require.Equal(t, smallOptions().Addrs, m.opts.Addrs)
 }

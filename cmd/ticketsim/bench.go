@@ -30,9 +30,6 @@ func (c *benchCmd) Run(t *tool) error {
 	if err != nil {
 		return err
 	}
-	if err := reserveThreads(c.Jobs.workers()); err != nil {
-		return err
-	}
 	client, err := t.client(spec, c.clientFlags)
 	if err != nil {
 		return err

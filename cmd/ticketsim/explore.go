@@ -56,7 +56,7 @@ func (c *exploreCmd) Run(t *tool) error {
 		return err
 	}
 	scopes := c.scopes()
-	if err := cmp.Or(c.prepareOutputs(t, scopes), reserveThreads(1)); err != nil {
+	if err := c.prepareOutputs(t, scopes); err != nil {
 		return err
 	}
 
@@ -242,14 +242,15 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 		return exitWith(statusUnknown, "%s: %s", x.Scope, x.whyUnknown())
 	}
 
-	file, res, err := v.Replay(session, x.spec)
-	if limit := session.Err(); limit != nil {
-		return errors.Join(x.failure(), limit)
+	run, err := v.Replay(session, x.spec)
+	if host.Reached(err) {
+		return errors.Join(x.failure(), err)
 	}
+	res := &run.Result
 	if err == nil && v.Verdict != sim.InternalError {
 		t.announcer().Found(res.ID(), "scope "+x.Scope, c.command(x.Scope))
 		v.Property = res.Property // The replay may be more specific, for example by detecting a bad copy of the core.
-		return errors.Join(x.failure(), c.explain(t, session, file, res, x))
+		return errors.Join(x.failure(), c.explain(t, session, run, x))
 	}
 
 	failure := x.failure()
@@ -267,24 +268,23 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 }
 
 // explain shrinks, saves and describes a counterexample, just as "ticketsim run" does for a failing seed.
-func (c *exploreCmd) explain(t *tool, session *sweep.Session, file *replay.File, res sim.Result, x *exploration) error {
+func (c *exploreCmd) explain(t *tool, session *sweep.Session, found replay.Recording, x *exploration) error {
 	r := &runReport{File: "counterexample", Build: session.Build(), Command: c.command(x.Scope)}
-	r.Replayed = sweep.Replayed{State: sweep.StillFails, Recording: sweep.Recording{Result: res, File: file}}
-	if shrunk, note, err := t.shrink(session, file); err == nil { // Some failures, like crashes, cannot be shrunk.
-		r.original, r.shrinkNote = file, note
-		file = shrunk
-	}
+	r.Replayed = sweep.Replayed{State: sweep.StillFails, Recording: found}
 	run := c.runFlags(x.Scope)
-	run.show(t, session, file, r)
+	err := t.shrink(session, r)
+	if !host.Reached(err) { // Some failures, like crashes, cannot be shrunk, and are shown in full.
+		_, err = run.show(t, session, r)
+	}
+	if err != nil {
+		return err
+	}
 
-	var err error
 	if run.Record != "" {
 		err = r.record(session, run.Record, c.replacesRecord(x.Scope))
 	}
-	err = errors.Join(err, run.writePage(session, r))
-
 	var text strings.Builder
-	r.printDetails(&text)
+	err = errors.Join(err, run.writePage(session, r), r.printDetails(&text))
 	x.Counterexample, x.Command = text.String(), r.Command
 	return err
 }

@@ -13,8 +13,8 @@ func (c *runCmd) writePage(s *sweep.Session, r *runReport) error {
 	if c.HTML == "" {
 		return nil
 	}
-	page := report.Explain(s, r.Replayed.File)
-	if err := s.Err(); err != nil {
+	page, err := report.Explain(s, r.Replayed.File)
+	if err != nil {
 		return err
 	}
 	page.Timeline.Run.Command = r.Command

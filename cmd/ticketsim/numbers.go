@@ -9,8 +9,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"ticketing/sim/adapter/host"
-	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -59,13 +57,3 @@ func (n jobsFlag) Validate() error {
 
 // workers returns the number of workers to use, defaulting to the number of CPUs.
 func (n jobsFlag) workers() int { return cmp.Or(int(n), runtime.GOMAXPROCS(0)) }
-
-// reserveThreads takes the threads that this process needs to run the given number of simulations at once: one for each
-// CPU, and some that wait for child processes and files. It fails if the host's limits leave no room for them.
-func reserveThreads(jobs int) error {
-	cpus := runtime.GOMAXPROCS(0)
-	if err := host.ReserveThreads(cpus + 2*jobs + 2); err != nil {
-		return fmt.Errorf("%w, for %s and GOMAXPROCS=%d", err, report.Plural(jobs, "job"), cpus)
-	}
-	return nil
-}

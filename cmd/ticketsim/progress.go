@@ -21,10 +21,12 @@ var progressDelay = 2 * time.Second
 
 // work describes a task whose progress is shown.
 type work struct {
-	activity string        // description of a task that counts nothing; if set, the other fields are ignored
+	activity string        // description of a task that counts nothing; it replaces unit, atMost and limit
 	unit     string        // plural noun for what is counted
 	atMost   bool          // the total is only an upper bound
 	limit    time.Duration // time limit; 0 means none
+
+	terminalOnly bool // show the progress only on a terminal, which erases it again
 }
 
 // A progress reports on a task that takes longer than progressDelay.
@@ -47,7 +49,8 @@ func (t *tool) announcer() *report.Announcer { return &report.Announcer{Out: t.s
 // begin starts reporting progress. The caller must call end.
 func (t *tool) begin(w work) *progress {
 	p := &progress{work: w, stderr: t.stderr, began: time.Now(), ended: make(chan struct{})}
-	if !t.quiet {
+	isHidden := t.quiet || w.terminalOnly && t.stderr.width == nil
+	if !isHidden {
 		p.shown.Go(p.show)
 	}
 	return p

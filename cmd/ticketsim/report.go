@@ -41,24 +41,18 @@ func (c *reportCmd) Run(t *tool) error {
 		return errors.Join(err, removeErr)
 	}
 
+	var session *sweep.Session
 	if i := slices.IndexFunc(r.Findings, c.canRun); i >= 0 {
 		// If the session cannot be opened, write the report anyway, without the per-finding pages.
-		if err = reserveThreads(1); err == nil {
-			r.Session, err = t.session(r.Findings[i].Example.Spec, c.named())
-		}
-		if err == nil {
-			defer r.Session.Close()
+		if session, err = t.session(r.Findings[i].Example.Spec, c.named()); err == nil {
+			defer session.Close()
 		}
 	}
 
 	err = errors.Join(err, checkReport(r, found.empty), context.Cause(t.ctx))
 	_, r.Failed = statusOf(err)
 	c.print(t, r)
-	err = errors.Join(err, removeErr, c.write(t, r))
-	if r.Session != nil { // After a limit, the report lacks the remaining pages.
-		err = errors.Join(err, r.Session.Err())
-	}
-	return err
+	return errors.Join(err, removeErr, c.write(t, r, session))
 }
 
 // print writes the report to stdout.
@@ -200,13 +194,17 @@ func findResults(roots []string) (found foundResults, err error) {
 	return found, nil
 }
 
-// write saves the report in all formats.
-func (c *reportCmd) write(t *tool, r *report.Report) error {
+// write saves the report in all formats. The session, if not nil, draws the findings. If that fails, the report is
+// still saved.
+func (c *reportCmd) write(t *tool, r *report.Report, session *sweep.Session) (drawErr error) {
 	p := t.begin(work{activity: "writing the report"})
 	defer p.end()
 
 	if err := os.MkdirAll(c.Out, 0o777); err != nil {
 		return fmt.Errorf("--out: %w", err)
+	}
+	if session != nil {
+		drawErr = r.DrawFindings(session)
 	}
 	if err := r.Save(c.Out); err != nil {
 		return fmt.Errorf("cannot write the report: %w; choose another directory with --out", err)
@@ -215,5 +213,5 @@ func (c *reportCmd) write(t *tool, r *report.Report) error {
 	if !c.JSON {
 		fmt.Fprintf(t.out, "\nmore in %s\n", filepath.Join(c.Out, report.HTMLFile))
 	}
-	return nil
+	return drawErr
 }

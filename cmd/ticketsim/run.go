@@ -15,6 +15,7 @@ import (
 	"ticketing/model/history"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/output"
@@ -35,7 +36,7 @@ type runCmd struct {
 	specFlags
 
 	Stacks  bool   `group:"output" help:"Print a Go guest's goroutine stacks at the failing step."`
-	Repeat  bool   `group:"output" help:"Check that the run is deterministic by repeating it up to 86 times."`
+	Repeat  bool   `group:"output" help:"Check that the run is deterministic by repeating it up to 80 times."`
 	History string `group:"output" placeholder:"FILE" help:"Write the call history to FILE for 'ticketsim check'."`
 	Bisect  bool   `group:"output" help:"Use exit statuses for 'git bisect run': 0 good, 1 bad, 125 skip."`
 	JSON    bool   `group:"output" name:"json" help:"Print JSON lines; see go doc ./sim/tool/report/timeline."`
@@ -84,9 +85,6 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 		return err
 	}
 
-	if err := reserveThreads(1); err != nil {
-		return err
-	}
 	s, err := c.decide(t, r)
 	if err != nil {
 		return err
@@ -97,9 +95,8 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 		return errNoStacks
 	}
 
-	verdict := replayError(&r.Replayed)
-	if err := c.examine(t, s, r); s.Err() != nil {
-		return errors.Join(verdict, s.Err())
+	if err := c.examine(t, s, r); host.Reached(err) {
+		return errors.Join(replayError(&r.Replayed), err) // A limit does not undo a violation that was observed.
 	} else if err != nil {
 		return err
 	}
@@ -119,8 +116,7 @@ func (c *runCmd) runOne(t *tool, r *runReport) error {
 	if c.JSON {
 		return errors.Join(err, r.writeJSON(t.out))
 	}
-	r.print(t.out)
-	return err
+	return errors.Join(err, r.print(t.out))
 }
 
 // seedOnlyText explains why the replay file f stores only a seed instead of the run's random draws.
@@ -135,29 +131,72 @@ func seedOnlyText(f *replay.File) string {
 	return reason + ", so the file stores only its seed, which is valid only for this code"
 }
 
-// examine applies --shrink to the run recorded in r, then collects the events to display.
+// examine repeats the run in r if it comes from a seed, applies --shrink, and collects the events to display.
 func (c *runCmd) examine(t *tool, s *sweep.Session, r *runReport) error {
-	file := r.Replayed.File
+	if r.File == "" {
+		if err := c.runAgain(t, s, r); err != nil {
+			return err
+		}
+	}
+
 	switch {
 	case !c.Shrink:
-	case property.IsCrash(file.Property):
+	case r.Result.Crashed():
 		fmt.Fprintln(t.stderr, "ticketsim: --shrink: a run that crashes or hangs is shown in full")
 	default:
 		s.ShrinkEffort = int(c.ShrinkEffort)
-		shrunk, note, err := t.shrink(s, file)
-		if err != nil {
+		if err := t.shrink(s, r); err != nil {
 			return fmt.Errorf("--shrink: %w", err)
 		}
-		shrunk.Comment = "" // The file's comment describes the original run.
-		r.original, r.shrinkNote = file, note
 		r.Command += c.shrinkFlag()
-		file = shrunk
 	}
 
-	if file.Verdict != sim.Pass || c.needsEvents() || s.HidesRuns() {
-		c.show(t, s, file, r)
+	if r.isShown || !c.mustShow(s, r) {
+		return nil
 	}
-	return nil
+	_, err := c.show(t, s, r)
+	return err
+}
+
+// runAgain simulates the seed in r a second time, and compares the two runs. The first run told us how long the run is
+// and where it fails, so the second can also record the draws or collect the events.
+func (c *runCmd) runAgain(t *tool, s *sweep.Session, r *runReport) (err error) {
+	first := r.Result
+	isCutOff := first.Property == property.AdapterError // A recording would be incomplete.
+	needsDraws := c.Record != "" || c.Shrink
+
+	var second replay.Recording
+	switch {
+	case isCutOff, property.NeedsRepeat(first.Property):
+		return nil
+	case !needsDraws && c.mustShow(s, r):
+		second, err = c.show(t, s, r)
+	case needsDraws || first.Steps <= timeline.StepsMax:
+		p := t.begin(work{activity: "recording the simulation"})
+		second.File, second.Result, err = replay.Record(s, first.Seed, sim.Config{Spec: first.Spec})
+		p.end()
+	default: // The run is long and passes, and a second one would only double the wait.
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if first.SameRun(&second.Result) {
+		r.Recording = second
+		return nil
+	}
+
+	// Neither result can be trusted on its own. Investigate in a new worker process, because the client may differ only
+	// in a process's first run, as with a sync.Once.
+	if err := s.Close(); err != nil {
+		return err
+	}
+	res, err := s.Reconcile(first, second.Result)
+	if res.ID() != second.Result.ID() {
+		second = replay.Recording{Result: res, File: replay.OfSeed(&res)}
+	}
+	r.setSeedRun(second)
+	return err
 }
 
 // shrinkFlag returns the flag to append to a command line to reproduce the same shrunk run.
@@ -168,9 +207,10 @@ func (c *runCmd) shrinkFlag() string {
 	return " --shrink"
 }
 
-// needsEvents reports whether any flag requires collecting events even if the run passes.
-func (c *runCmd) needsEvents() bool {
-	return c.Trace || c.Stacks || c.JSON || c.History != "" || c.Record != ""
+// mustShow reports whether the output needs the events or the debug prints of the run in r.
+func (c *runCmd) mustShow(s *sweep.Session, r *runReport) bool {
+	isRequested := c.Trace || c.Stacks || c.JSON || c.History != "" || c.Record != ""
+	return isRequested || r.Result.Verdict != sim.Pass || s.HidesRuns()
 }
 
 // writeHistory implements --history.
@@ -184,13 +224,18 @@ func (c *runCmd) writeHistory(h *model.History) error {
 	return nil
 }
 
-// shrink calls s.Shrink and displays its progress. If a shorter run may still exist, note explains why.
-func (t *tool) shrink(s *sweep.Session, f *replay.File) (shrunk *replay.File, note string, err error) {
+// shrink replaces the run in r with a shorter one, and displays its progress. After an error, r is unchanged.
+func (t *tool) shrink(s *sweep.Session, r *runReport) error {
 	p := t.begin(work{unit: "shrink steps", atMost: true})
 	defer p.end()
 	s.Progress = p.track
-	shrunk, end, err := s.Shrink(t.ctx, f)
-	return shrunk, end.Note(s.ShrinkEffort), err
+	shrunk, end, err := s.Shrink(t.ctx, r.Replayed.File)
+	if err != nil {
+		return err
+	}
+	shrunk.File.Comment = "" // The file's comment describes the original run.
+	r.original, r.Recording, r.shrinkNote = r.Replayed.File, shrunk, end.Note(s.ShrinkEffort)
+	return nil
 }
 
 // decide runs the target seed or replay file and stores the outcome in r. It returns the session it used, which the
@@ -237,8 +282,8 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, known spec.Known, r
 	}
 	r.Command = report.ReplayCommand(r.File, file.Spec, flags...)
 	_, s.Known = known.Split([]string{file.ID()}) // A regression test must fail even if its failure is known.
-	replayed := s.Replay(file, c.Repeat)
-	if err := s.Err(); err != nil {
+	replayed, err := s.Replay(file, c.Repeat)
+	if err != nil {
 		return err
 	}
 	r.Replayed = replayed
@@ -281,50 +326,22 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known, r *runReport
 
 	p := t.begin(work{activity: "running the simulation"})
 	defer p.end()
-	file, res, err := c.runSeed(s, seed, spec, r)
-	if err = cmp.Or(err, s.Err(), sweep.Untestable(&res)); err != nil {
+	res, err := s.Run(seed, sim.Config{Spec: spec, FailFast: true, Repeat: c.Repeat, Start: func(h *trace.Header) {
+		r.timeline.Run.Parameters = h.Parameters
+	}})
+	if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
 		s.Close()
 		return nil, err
 	}
-	r.Replayed = sweep.Replayed{State: sweep.Passes, Recording: sweep.Recording{Result: res, File: file}}
-	if res.Fails() {
-		r.State = sweep.StillFails
-	}
-	r.Command = report.ResultCommand(&res)
+	r.setSeedRun(replay.Recording{Result: res, File: replay.OfSeed(&res)})
 	return s, nil
 }
 
-// runSeed runs a seed and records its random draws. It skips recording a long run unless a flag requires it.
-func (c *runCmd) runSeed(s *sweep.Session, seed uint64, spec sim.Spec, r *runReport) (*replay.File, sim.Result, error) {
-	// Run the determinism check (--repeat) first. A buggy client can leak state between runs in the same process, so an
-	// earlier run could change the result. Sweeps use the same order when examining a failure.
-	first, err := s.Run(seed, sim.Config{Spec: spec, FailFast: true, Repeat: c.Repeat, Start: func(h *trace.Header) {
-		r.timeline = &timeline.Timeline{Run: timeline.Run{Parameters: h.Parameters}}
-	}})
-	if err != nil {
-		return nil, first, err
-	}
-
-	isShort := first.Steps <= timeline.StepsMax
-	willShrink := first.Fails() && c.Shrink
-	isCutOff := first.Property == property.AdapterError // A recording would be incomplete.
-	if isCutOff || property.NeedsRepeat(first.Property) || !isShort && !willShrink && c.Record == "" {
-		return replay.OfSeed(&first), first, nil
-	}
-
-	// Recording runs the seed a second time. If the two runs differ, neither result can be trusted on its own.
-	file, second, err := replay.Record(s, seed, sim.Config{Spec: spec})
-	if err == nil && !first.SameRun(&second) {
-		if res := s.Reconcile(first, second); res.ID() != second.ID() {
-			return replay.OfSeed(&res), res, nil
-		}
-	}
-	return file, second, err
-}
-
 // show replays the run that will appear in the report and collects the events to display. Although a command may run
-// many simulations, only this replay shows debug output and stops at breakpoints.
-func (c *runCmd) show(t *tool, s *sweep.Session, file *replay.File, r *runReport) {
+// many simulations, only this replay shows debug output and stops at breakpoints. It returns the replay, which can
+// differ from the run in r if the client is nondeterministic.
+func (c *runCmd) show(t *tool, s *sweep.Session, r *runReport) (replay.Recording, error) {
+	file := r.Replayed.File
 	// Honor --repeat, because a print or breakpoint may be in code that only repetitions reach, such as CopyFrom.
 	config := sim.Config{Repeat: c.Repeat && s.HidesRuns()}
 	if file.Seeded && c.History == "" && file.Verdict == sim.Pass { // A failure may depend on any earlier event.
@@ -340,41 +357,38 @@ func (c *runCmd) show(t *tool, s *sweep.Session, file *replay.File, r *runReport
 			t.showPrint(line)
 		}
 	}
-	again, res, _ := file.Replay(s.Showing(onPrint), recorder.Config(config))
-	// A nondeterministic client may produce a different result this time. Report a failure if either run failed.
-	if file.Seeded && !r.Fails() && !res.Fails() && res.Hash != r.Result.Hash {
-		res = s.Reconcile(r.Result, res)
+	again, err := file.Replay(s.Showing(onPrint), recorder.Config(config))
+	if err != nil {
+		return again, err
 	}
-	if res.ID() == r.Result.ID() || !r.Fails() {
-		r.Result, r.Replayed.File = res, again
-	}
-	if res.Fails() && !r.Fails() {
-		r.State = sweep.FailsDifferently
-	}
+	r.setShownRun(again)
 	r.timeline = recorder.Timeline(&r.Result)
 	r.history = recorder.History()
 	if c.Stacks {
-		r.timeline.Stacks = stacksAt(s, file, &r.Result)
+		r.timeline.Stacks, err = stacksAt(s, file, &r.Result)
 	}
 
+	r.stream, r.shown = nil, nil
 	switch {
 	case c.Trace && (r.timeline.Run.Excerpt != nil || r.timeline.Run.LogDropped > 0):
-		r.stream = func(show func(timeline.Event)) { streamTrace(s, file, show) }
+		r.stream = func(show func(timeline.Event)) error { return streamTrace(s, file, show) }
 	case c.Trace:
 		r.shown = r.timeline.Select(func(*timeline.Event) bool { return true })
 	case r.Fails():
 		r.shown = r.timeline.Select(func(e *timeline.Event) bool { return e.Causal })
 	}
+	return again, err
 }
 
 // streamTrace replays file and passes every event and debug print to show.
-func streamTrace(s *sweep.Session, file *replay.File, show func(timeline.Event)) {
+func streamTrace(s *sweep.Session, file *replay.File, show func(timeline.Event)) error {
 	onEvent := func(e *trace.Event) { show(timeline.Detail(e)) }
 	runner := s.Showing(func(line trace.LogLine) { onEvent(line.Event()) })
 	if sweep.Debugged() { // Avoid hitting the same breakpoints and printing the same output twice.
 		runner = s
 	}
-	_, _, _ = file.Replay(runner, sim.Config{Event: onEvent}) // The outcome is already known.
+	_, err := file.Replay(runner, sim.Config{Event: onEvent}) // The outcome is already known.
+	return err
 }
 
 // showPrint writes a line of a run's debug output to stderr, prefixed with its step number.

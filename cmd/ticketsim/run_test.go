@@ -3,6 +3,7 @@ package main
 import (
 	"io"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -63,4 +64,31 @@ func TestOnlyRepeatRunsASeedManyTimes(t *testing.T) {
 	require.LessOrEqual(t, runs, 2)
 	s, _ = run("--repeat")
 	require.Equal(t, statusViolation, s)
+}
+
+func TestPlainRunSimulatesTwiceAndCompares(t *testing.T) {
+	run := func(isFaulty func(run int) bool, flags ...string) (output string, runs int) {
+		var out strings.Builder
+		tool := testTool(&out, io.Discard)
+		tool.core = core.New(func(o demux.Options) (demux.Core, error) {
+			if runs++; isFaulty(runs) {
+				return demuxtest.New(wrongToken)(o)
+			}
+			return demuxtest.New(demux.Core.Step)(o)
+		})
+		tool.run(append([]string{"run", "1", "--scenario=calm", "--clients=1"}, flags...))
+		return out.String(), runs
+	}
+
+	for _, flags := range [][]string{{"--ops=4"}, {"--ops=4", "--trace"}, {"--ops=2000", "--json"}} {
+		for faulty, want := range map[bool]string{false: "pass", true: "violation"} {
+			output, runs := run(func(int) bool { return faulty }, flags...)
+			require.Contains(t, output, want)
+			require.Equal(t, 2, runs, "%s %v", want, flags)
+		}
+		for _, odd := range []int{1, 2} {
+			output, _ := run(func(run int) bool { return run == odd }, flags...)
+			require.Contains(t, output, "client-determinism", "only run %d fails; %v", odd, flags)
+		}
+	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +15,7 @@ import (
 // runDirectory replays every replay file under the target directory and prints one line for each.
 func (c *runCmd) runDirectory(t *tool) error {
 	known, err := loadKnown(c.Known)
-	if err = cmp.Or(err, reserveThreads(1)); err != nil {
+	if err != nil {
 		return err
 	}
 	var files []string
@@ -104,7 +103,7 @@ func (c *runCmd) replayFile(t *tool, known spec.Known, r *runReport) error {
 	}
 	r.Build = s.Build()
 	if s.HidesRuns() {
-		_, _, _ = r.Replayed.File.Replay(s.Showing(t.showPrint), sim.Config{}) // The outcome is already known.
+		_, err = r.Replayed.File.Replay(s.Showing(t.showPrint), sim.Config{}) // The outcome is already known.
 	}
-	return replayError(&r.Replayed)
+	return errors.Join(replayError(&r.Replayed), err)
 }

@@ -30,12 +30,35 @@ type runReport struct {
 
 	loaded     *replay.File // the contents of File
 	traced     bool         // whether --trace is set
+	isShown    bool         // whether runCmd.show has collected the events of the current run
 	timeline   *timeline.Timeline
 	history    *model.History
-	shown      []*timeline.Event               // events to print
-	stream     func(show func(timeline.Event)) // replays a trace too long to keep in memory; may be nil
-	original   *replay.File                    // the run before shrinking; nil without --shrink
-	shrinkNote string                          // why a shorter run may still exist; may be empty
+	shown      []*timeline.Event                     // events to print
+	stream     func(show func(timeline.Event)) error // replays a trace too long to keep in memory; may be nil
+	original   *replay.File                          // the run before shrinking; nil without --shrink
+	shrinkNote string                                // why a shorter run may still exist; may be empty
+}
+
+// setSeedRun makes r report the given run of a seed, which has not been shown yet.
+func (r *runReport) setSeedRun(run replay.Recording) {
+	r.Replayed = sweep.Replayed{State: sweep.Passes, Recording: run}
+	if run.Result.Fails() {
+		r.State = sweep.StillFails
+	}
+	r.Command = report.ResultCommand(&run.Result)
+	r.isShown = false
+}
+
+// setShownRun updates r with the repetition of its run that was shown. A nondeterministic client may have produced a
+// different result, so r reports a failure if either run failed.
+func (r *runReport) setShownRun(again replay.Recording) {
+	if again.Result.ID() == r.Result.ID() || !r.Fails() {
+		r.Recording = again
+	}
+	if again.Result.Fails() && !r.Fails() {
+		r.State = sweep.FailsDifferently
+	}
+	r.isShown = true
 }
 
 // replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
@@ -59,7 +82,7 @@ func replayError(r *sweep.Replayed) error {
 //     a completely different run on another commit.
 func bisectError(r *runReport, err error) error {
 	s, reason := statusOf(err)
-	violatesSameProperty := func(other sweep.Recording) bool { return other.Result.Property == r.loaded.Property }
+	violatesSameProperty := func(other replay.Recording) bool { return other.Result.Property == r.loaded.Property }
 	switch {
 	case s == statusPassed && slices.ContainsFunc(r.Others, violatesSameProperty):
 		return exitWith(statusSkip, "fuzzed runs violate %s, but none fails with %s", r.loaded.Property, r.loaded.ID())
@@ -73,12 +96,11 @@ func bisectError(r *runReport, err error) error {
 
 // record saves the run as a replay file, which must be new unless replace is set.
 func (r *runReport) record(s *sweep.Session, file string, replace bool) error {
-	r.Replayed.File.Locate(s)
+	if err := r.Replayed.File.Locate(s); err != nil {
+		return err
+	}
 	if err := output.CheckNew(file); err != nil && !replace {
 		return fmt.Errorf("cannot save the replay file: %w", err)
-	}
-	if err := s.Err(); err != nil {
-		return err
 	}
 	r.Replayed.File.Build = r.Build
 	if r.Replayed.File.Comment == "" && r.Result.Verdict != sim.Pass {
@@ -96,7 +118,7 @@ func (r *runReport) record(s *sweep.Session, file string, replace bool) error {
 }
 
 // print writes the report as text. The verdict comes first, and the command that reproduces a failure comes last.
-func (r *runReport) print(w io.Writer) {
+func (r *runReport) print(w io.Writer) error {
 	verdict := r.verdict()
 	if r.Fails() {
 		verdict += report.AtCommit(report.Commit(r.Result.Spec))
@@ -109,11 +131,11 @@ func (r *runReport) print(w io.Writer) {
 		fmt.Fprintf(w, ", build %v", r.Build)
 	}
 	fmt.Fprintln(w)
-	r.printDetails(w)
+	return r.printDetails(w)
 }
 
-// printDetails writes the part of the report that follows the verdict line.
-func (r *runReport) printDetails(w io.Writer) {
+// printDetails writes the part of the report that follows the verdict line. It fails only if r.stream does.
+func (r *runReport) printDetails(w io.Writer) (err error) {
 	failed := r.Fails()
 	if failed {
 		fmt.Fprint(w, report.Describe(&r.Result))
@@ -148,7 +170,7 @@ func (r *runReport) printDetails(w io.Writer) {
 	if r.stream != nil {
 		out := bufio.NewWriter(w)
 		r.timeline.WriteText(out, func(yield func(*timeline.Event) bool) {
-			r.stream(func(e timeline.Event) { yield(&e) }) // WriteText never stops early.
+			err = r.stream(func(e timeline.Event) { yield(&e) }) // WriteText never stops early.
 		})
 		out.Flush()
 	}
@@ -160,6 +182,7 @@ func (r *runReport) printDetails(w io.Writer) {
 	if failed {
 		fmt.Fprintln(w, r.Command)
 	}
+	return err
 }
 
 // faultsText returns the names of the injected faults, joined by "and".
@@ -215,6 +238,6 @@ func (r *runReport) writeJSON(w io.Writer) error {
 
 	out := bufio.NewWriter(w)
 	lines := json.NewEncoder(out)
-	r.stream(func(e timeline.Event) { _ = lines.Encode(map[string]any{"detail": e}) }) // Flush returns the error.
-	return out.Flush()
+	err := r.stream(func(e timeline.Event) { _ = lines.Encode(map[string]any{"detail": e}) })
+	return errors.Join(err, out.Flush()) // Flush reports any error in writing the lines.
 }

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -31,7 +32,7 @@ func TestMain(m *testing.M) {
 		"ticketbad": scripted(func() *adapter.Adapter {
 			a := core.New(newBadCore)
 			a.Build = 1 // The faulty core shares its executable with the correct one.
-			a.Cost = 8  // A sweep need not repeat each finding 86 times.
+			a.Cost = 8  // A sweep need not repeat each finding 80 times.
 			if os.Getenv(slowCore) != "" {
 				a.Cost = 64 // for small batches and little shrinking
 			}
@@ -69,11 +70,16 @@ func scripted(newCore func() *adapter.Adapter) func() {
 
 // newBadCore returns a core that reports Busy for TimedOut. If $TEST_LEAK is set, it also leaks a slot then. If
 // $TEST_OUTCOME is set, it reports NotFound for Released instead, which a history shows. If $TEST_WEAR is set, it
-// is correct until its process has taken that many steps.
+// is correct until its process has taken that many steps. If $TEST_ONCE is set, it is correct, but the first core of
+// each process numbers its connections differently.
 //
 // An acquire times out in about a fifth of the runs of --scenario calm --ops 16. So a script that needs a failure
 // sweeps 80 of those seeds, or uses findseed.
 func newBadCore(o demux.Options) (demux.Core, error) {
+	if os.Getenv("TEST_ONCE") != "" {
+		firstCore.Do(func() { o.First++ })
+		return demux.New(o)
+	}
 	if wearSteps > 0 {
 		return demuxtest.New(wearOut)(o)
 	}
@@ -90,6 +96,7 @@ func newBadCore(o demux.Options) (demux.Core, error) {
 var (
 	wearSteps, _   = strconv.Atoi(os.Getenv("TEST_WEAR"))
 	stepsInProcess int
+	firstCore      sync.Once
 )
 
 func wearOut(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
@@ -123,11 +130,6 @@ func (c *leakingCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
 }
 
 func (c *leakingCore) Leaks() int { return c.leaks }
-
-func (c *leakingCore) Reset(o demux.Options) {
-	c.Machine.Reset(o)
-	c.leaks = 0
-}
 
 func (c *leakingCore) CopyFrom(src demux.Core) {
 	c.Machine.CopyFrom(src.(*leakingCore).Machine)

@@ -173,18 +173,15 @@ func (t *tool) client(s sim.Spec, named clientFlags) (*adapter.Adapter, error) {
 	if err := named.permit(s); err != nil {
 		return nil, err
 	}
-	a, err := t.adapter(s)
-	if err != nil {
-		return nil, cmp.Or(context.Cause(t.ctx), err)
-	}
-	return a, nil
+	return t.adapter(s, work{})
 }
 
 // buildGuest compiles a Go client to WebAssembly. It is a variable so that the mutants command can override it.
 var buildGuest = wasm.Build
 
-// adapter returns the adapter for the client specified by s, opening and caching it on first use.
-func (t *tool) adapter(s sim.Spec) (*adapter.Adapter, error) {
+// adapter returns the adapter for the client specified by s, opening and caching it on first use. It shows its
+// progress as w, with the activity filled in.
+func (t *tool) adapter(s sim.Spec, w work) (*adapter.Adapter, error) {
 	if s.OnlyClient() == (sim.Spec{}) {
 		return t.core, nil
 	}
@@ -192,15 +189,16 @@ func (t *tool) adapter(s sim.Spec) (*adapter.Adapter, error) {
 		return a, nil
 	}
 
-	flag, open, activity := "--client", buildGuest, "compiling the client (about 30 s the first time)"
+	flag, open := "--client", buildGuest
+	w.activity = "compiling the client (about 30 s the first time)"
 	if s.Driver != "" {
-		flag, open, activity = "--driver", process.Open, "starting the driver"
+		flag, open, w.activity = "--driver", process.Open, "starting the driver"
 	}
-	p := t.begin(work{activity: activity})
+	p := t.begin(w)
 	defer p.end()
 	a, err := open(t.ctx, s.ClientName())
 	if err != nil {
-		return nil, fmt.Errorf("%s %s: %w", flag, s.ClientName(), err)
+		return nil, cmp.Or(context.Cause(t.ctx), fmt.Errorf("%s %s: %w", flag, s.ClientName(), err))
 	}
 	a.ShrinkSteps = t.core.ShrinkSteps // Inherit the core's budget, so tests can lower it for all clients.
 	t.guests[s.OnlyClient()] = a

@@ -19,7 +19,7 @@ var errNoStacks = errors.New("--stacks: goroutine stacks are available only for 
 // involved in the violation. If there is no violation, it returns every client's stacks at the end of the run.
 //
 // The stacks are collected in a separate replay, so collecting them cannot affect the reported result.
-func stacksAt(s *sweep.Session, file *replay.File, res *sim.Result) (all []timeline.Stacks) {
+func stacksAt(s *sweep.Session, file *replay.File, res *sim.Result) (all []timeline.Stacks, err error) {
 	// A client that crashed in the failing step cannot dump its stacks, so try again one step earlier. The stack of the
 	// crashing goroutine is already in the crash report.
 	for step := res.Step; step >= max(1, res.Step-1); step-- {
@@ -29,12 +29,12 @@ func stacksAt(s *sweep.Session, file *replay.File, res *sim.Result) (all []timel
 				all = append(all, timeline.Stacks{Client: fmt.Sprint(client), Step: step, Lines: lines})
 			}
 		}
-		_, _, _ = file.Replay(s, sim.Config{StepsMax: step, Stacks: collect}) // Stops early; ignore the result.
-		if !slices.ContainsFunc(all, func(s timeline.Stacks) bool { return s.Lines == nil }) {
+		_, err = file.Replay(s, sim.Config{StepsMax: step, Stacks: collect}) // Stops early; ignore the result.
+		if err != nil || !slices.ContainsFunc(all, func(s timeline.Stacks) bool { return s.Lines == nil }) {
 			break
 		}
 	}
-	return all
+	return all, err
 }
 
 func printStacks(w io.Writer, all []timeline.Stacks) {

@@ -50,7 +50,9 @@ func TestStacks(t *testing.T) {
 		require.NoError(t, err)
 
 		var out strings.Builder
-		printStacks(&out, stacksAt(s, file, &res))
+		stacks, err := stacksAt(s, file, &res)
+		require.NoError(t, err)
+		printStacks(&out, stacks)
 		want := fmt.Sprintf("the goroutines of client 0 after step %d:\n    %d inputs\n", res.Step-earlier, 3-earlier)
 		require.Equal(t, want, out.String())
 	}

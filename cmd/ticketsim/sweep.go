@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/sim/adapter"
+	"ticketing/sim"
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
@@ -57,41 +57,33 @@ func (c *sweepCmd) Run(t *tool) error {
 	}
 	spec, specErr := c.spec()
 	flags, flagsErr := c.flags()
-	r := sweep.NewResult(spec, flags, string(c.Night))
-	r.Dir = c.Out
-
-	// Open the directory before rejecting any input, so that an earlier pass does not remain its latest result.
-	var store *sweep.Store
-	var err error
-	if c.Out != "" {
-		if store, err = sweep.OpenStore(r); err != nil {
-			return outError(err)
-		}
-		defer store.Close()
-		if err := report.Remove(c.Out); err != nil { // It no longer describes the directory's latest sweep.
-			return outError(err)
-		}
+	var loadErr error
+	watcher := &sweepWatcher{tool: t, announcer: t.announcer()}
+	plan := sweep.Plan{
+		Spec: spec, Flags: flags, Night: string(c.Night), Dir: c.Out, Workers: c.Jobs.workers(),
+		Comment: report.Comment, Watcher: watcher,
+		Load: func() (in sweep.Inputs, _ error) {
+			in, loadErr = c.load(t, spec, cmp.Or(specErr, flagsErr))
+			return in, loadErr
+		},
+		Judge: func(r *sweep.Result) sweep.Verdict {
+			s, reason := statusOf(c.reasons(r))
+			return sweep.Verdict{Status: int(s), Reason: reason}
+		},
 	}
-	if err := cmp.Or(specErr, flagsErr); err != nil {
-		return err
-	}
-	if r.Known, err = loadKnown(c.Known); err != nil {
-		return err
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400) // the live heap is small, so the default collects too often
 	}
 
-	client, err := c.start(t, r, store)
-	if err != nil {
-		return withLimitCommand(err, r)
+	r, err := plan.Run(t.ctx)
+	watcher.end()
+	if loadErr != nil {
+		return loadErr
 	}
-	err = c.runSeeds(t, r, store, client)
-	if names := r.NotInjected(); names != nil && r.Seeds > 0 {
-		fmt.Fprintln(t.stderr, "ticketsim: --faults: no seed injected", strings.Join(names, ", "))
+	if watcher.phase < sweep.Seeding { // There is nothing to summarize.
+		return withLimitCommand(outError(err), r)
 	}
-	err = withLimitCommand(c.conclude(t, r, store, err), r)
-	if r.Seeds > 0 || !errors.Is(err, sweep.ErrDriver) {
-		c.print(t, r, err)
-	}
-	return err
+	return c.conclude(t, r, outError(err))
 }
 
 // withLimitCommand returns err. If a limit interrupted some of r's runs, the result ends with a command for them.
@@ -146,119 +138,104 @@ func (c *sweepCmd) flags() (sweep.Flags, error) {
 	return f, err
 }
 
-// start opens the client, prints the starting seed with its code, and runs the directory's replay files. The store is
-// nil without --out.
-func (c *sweepCmd) start(t *tool, r *sweep.Result, store *sweep.Store) (*adapter.Adapter, error) {
-	if err := reserveThreads(c.Jobs.workers()); err != nil {
-		return nil, err
+// load reads the known violations and opens the client, unless flagsErr is set.
+func (c *sweepCmd) load(t *tool, s sim.Spec, flagsErr error) (in sweep.Inputs, err error) {
+	if c.Out != "" {
+		err = outError(report.Remove(c.Out)) // It no longer describes the directory's latest sweep.
 	}
-	// The build is unknown until the client is compiled, but must be the first line of a log. A terminal can still show
-	// progress, because it erases that line again.
-	opener := *t
-	opener.quiet = t.quiet || t.stderr.width == nil
-	client, err := opener.client(r.Spec, c.clientFlags)
+	if err = cmp.Or(err, flagsErr); err != nil {
+		return in, err
+	}
+	if in.Known, err = loadKnown(c.Known); err != nil {
+		return in, err
+	}
+	// The build is unknown until the client is compiled, but must be the first line of a log.
+	client, err := t.adapter(s, work{terminalOnly: true})
 	if err != nil {
-		return nil, err
+		return in, err
 	}
-	if err := c.checkApplicable(t, r.Spec); err != nil {
-		return nil, err
-	}
-	client = sweep.Debuggable(client)
-
-	r.Code = sweep.Code{
-		Build: sweep.NewSession(client).Build(), Commit: report.Commit(r.Spec), GoVersion: client.GoVersion,
-	}
-	if store != nil {
-		if err := store.Begin(client, report.Comment); err != nil {
-			return nil, outError(err)
-		}
-	}
-	line := fmt.Sprintf("starting seed %d, %s", r.First, r.Version())
-	if r.Seeds > 0 {
-		line += fmt.Sprint("; continuing an unfinished sweep after ", formatSeeds(r.Seeds))
-	}
-	fmt.Fprintln(t.stderr, line)
-
-	if store == nil {
-		return client, nil
-	}
-	p := t.begin(work{activity: "replaying the findings of earlier sweeps"})
-	defer p.end()
-	return client, outError(store.Replay(t.ctx))
+	in.Client, in.Commit = sweep.Debuggable(client), report.Commit(s)
+	return in, c.checkApplicable(t, s)
 }
 
-// runSeeds runs the seeds that r still lacks, for the time that remains, and keeps r current. It returns an error if
-// the sweep stopped early.
-func (c *sweepCmd) runSeeds(t *tool, r *sweep.Result, store *sweep.Store, a *adapter.Adapter) error {
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(400) // the live heap is small, so the default collects too often
-	}
-	ctx := t.ctx
-	earlierSeeds, earlierTime := r.Seeds, r.Elapsed
-	var limit time.Duration
-	if r.Flags.For > 0 {
-		var cancel func()
-		// Even if the time is up, retry the next batch: an error in it may be why the sweep is unfinished.
-		limit = max(r.Flags.For-earlierTime, min(r.Flags.For, time.Second))
-		ctx, cancel = context.WithTimeout(ctx, limit)
-		defer cancel()
-	}
+// A sweepWatcher prints a sweep's progress and announces its findings.
+type sweepWatcher struct {
+	*tool
+	announcer    *report.Announcer
+	phase        sweep.Phase // 0 until the sweep has begun
+	progress     *progress   // of the phase
+	earlierSeeds uint64      // seeds that ran before this command
+}
 
-	announcer := t.announcer()
-	if t.ctx.Err() == nil { // Otherwise the store has not checked that each finding has its file.
-		announcer.Findings(sweep.Findings(r))
-	}
-	p := t.begin(work{unit: "seeds", limit: limit})
-	defer p.end()
-	onProgress := func(total *sweep.Total) error {
-		r.Sum, r.Elapsed = total.Sum, earlierTime+time.Since(p.began)
-		if store != nil {
-			if err := store.Checkpoint(); err != nil {
-				return outError(err)
-			}
+// Begin implements [sweep.Watcher].
+func (w *sweepWatcher) Begin(phase sweep.Phase, r *sweep.Result) {
+	w.end()
+	w.phase = phase
+	switch phase {
+	case sweep.Replaying:
+		line := fmt.Sprintf("starting seed %d, %s", r.First, r.Version())
+		if w.earlierSeeds = r.Seeds; r.Seeds > 0 {
+			line += fmt.Sprint("; continuing an unfinished sweep after ", formatSeeds(r.Seeds))
 		}
-		announcer.Update(&r.Total)
-		p.update(r.Seeds-earlierSeeds, r.Range().Len()-earlierSeeds, fmt.Sprint("findings: ", r.NumFindings()))
-		return nil
+		fmt.Fprintln(w.stderr, line)
+		w.progress = w.begin(work{activity: "replaying the findings of earlier sweeps"})
+	case sweep.Seeding:
+		if w.ctx.Err() == nil { // Otherwise the sweep has not checked that each finding has its file.
+			w.announcer.Findings(sweep.Findings(r))
+		}
+		w.progress = w.begin(work{unit: "seeds", limit: r.TimeLeft()})
+	case sweep.Shrinking:
+		w.progress = w.begin(work{activity: "shrinking the findings"})
 	}
-	_, err := sweep.Run(ctx, sweep.Options{
-		Spec: r.Spec, Known: r.Known, Seeds: r.Range(), Done: r.Sum, FindingsMax: r.Flags.FindingsMax,
-		Workers: c.Jobs.workers(), Adapter: a, Progress: onProgress,
-	})
-	r.Elapsed = earlierTime + time.Since(p.began)
+}
 
+// Update implements [sweep.Watcher].
+func (w *sweepWatcher) Update(r *sweep.Result) {
+	w.announcer.Update(&r.Total)
+	w.progress.update(r.Seeds-w.earlierSeeds, r.Range().Len()-w.earlierSeeds, fmt.Sprint("findings: ", r.NumFindings()))
+}
+
+// end stops reporting the progress of the current phase, if there is one.
+func (w *sweepWatcher) end() {
+	if w.progress != nil {
+		w.progress.end()
+	}
+}
+
+// reasons returns every reason why the results in r do not pass, or nil if they do.
+func (c *sweepCmd) reasons(r *sweep.Result) error {
+	stopped := r.Stopped
 	switch {
-	case errors.Is(err, sweep.ErrFindingsMax):
-		return exitWith(statusUnknown, "--max-findings %d ended the sweep early", c.MaxFindings)
-	case errors.Is(err, sweep.ErrCrashesMax):
-		return exitWith(statusUnknown, "%v", err)
-	case errors.Is(err, sweep.ErrWorker):
-		return exitWith(statusInternal, "%v", err)
+	case errors.Is(stopped, sweep.ErrFindingsMax):
+		stopped = exitWith(statusUnknown, "--max-findings %d ended the sweep early", c.MaxFindings)
+	case errors.Is(stopped, sweep.ErrCrashesMax):
+		stopped = exitWith(statusUnknown, "%v", stopped)
+	case errors.Is(stopped, sweep.ErrWorker):
+		stopped = exitWith(statusInternal, "%v", stopped)
+	case !errors.Is(stopped, sweep.ErrDriver):
+		stopped = outError(stopped)
+	}
+	return errors.Join(stopped, checkSweep(r, c.namedChecks()...))
+}
+
+// conclude prints the results of a sweep that got as far as its seeds, and returns every reason why it does not pass.
+// Those include runErr, the error from [sweep.Plan.Run].
+func (c *sweepCmd) conclude(t *tool, r *sweep.Result, runErr error) error {
+	if names := r.NotInjected(); names != nil && r.Seeds > 0 {
+		fmt.Fprintln(t.stderr, "ticketsim: --faults: no seed injected", strings.Join(names, ", "))
+	}
+	err := errors.Join(runErr, c.reasons(r))
+	if r.Verdict == nil {
+		err = errors.Join(err, context.Cause(t.ctx))
+	}
+	if r.Verdict == nil && r.Dir != "" {
+		fmt.Fprintln(t.stderr, "the sweep is unfinished; the same command continues it")
+	}
+	err = withLimitCommand(err, r)
+	if r.Seeds > 0 || !errors.Is(r.Stopped, sweep.ErrDriver) {
+		c.print(t, r, err)
 	}
 	return err
-}
-
-// conclude shrinks the findings and returns every reason why the sweep does not pass, including stopErr, the error from
-// runSeeds. It saves that verdict, unless a signal or a limit of the host has left the sweep unfinished.
-func (c *sweepCmd) conclude(t *tool, r *sweep.Result, store *sweep.Store, stopErr error) error {
-	if store != nil && !isHostLimit(stopErr) {
-		p := t.begin(work{activity: "shrinking the findings"})
-		stopErr = errors.Join(stopErr, outError(store.Shrink(t.ctx, c.Jobs.workers())))
-		p.end()
-	}
-
-	interrupted := context.Cause(t.ctx)
-	err := errors.Join(stopErr, checkSweep(r, c.namedChecks()...), interrupted)
-	if store == nil {
-		return err
-	}
-	if interrupted != nil || isHostLimit(stopErr) {
-		fmt.Fprintln(t.stderr, "the sweep is unfinished; the same command continues it")
-	} else {
-		s, reason := statusOf(err)
-		r.Verdict = &sweep.Verdict{Status: int(s), Reason: reason}
-	}
-	return errors.Join(err, outError(store.Save()))
 }
 
 // print writes the results of a sweep that ended with err.

@@ -57,7 +57,7 @@ type Adapter struct {
 	// Driver is the command line of a client that runs as a child process. If set, it is used instead of Name.
 	Driver string
 	// Sandboxed indicates that the client's code runs in isolation with its own resource limits, so it cannot hang or
-	// crash the simulator.
+	// crash the simulator. Its Start must discard the whole sandbox's state, because an instance serves many runs.
 	Sandboxed bool
 	// Worker is the command line that runs this executable as a worker process; see sweep.Isolate.
 	Worker []string
@@ -92,7 +92,8 @@ type Adapter struct {
 	// Core indicates that the client is this module's core, which must follow its own policy (client/POLICY.md) in
 	// addition to the contract that applies to all clients.
 	Core bool
-	// New returns an instance that has not been started. A simulator reuses it for many runs.
+	// New returns an instance that has not been started. Every run gets new instances, unless the client is
+	// Sandboxed.
 	New func() Client
 	// Traits returns the traits the client declares for a run with the given [Setup.Tuning].
 	Traits func(tuning any) trace.Traits

@@ -32,6 +32,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/property"
@@ -196,7 +197,7 @@ func (o Options) runSelected(t *testing.T, r rerun) []failure {
 	defer s.Close()
 	s.Known = r.known(o.Known)
 	res, err := s.Run(r.seed, sim.Config{Spec: o.Spec, Repeat: true})
-	if err = cmp.Or(err, s.Err(), sweep.Untestable(&res)); err != nil {
+	if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
 		t.Fatal(err)
 	}
 	if res.Fails() {
@@ -271,7 +272,7 @@ func (o Options) sweep(ctx context.Context, progress func(*sweep.Total)) (*sweep
 		r := rerun{seed: total.Violations[id].FirstSeed, knownID: id}
 		s.Known = r.known(o.Known)
 		res, err := s.Run(r.seed, sim.Config{Spec: total.Spec})
-		if err = cmp.Or(err, s.Err()); err != nil {
+		if err != nil {
 			return total, failures, err
 		}
 		failures = append(failures, failure{r, res})
@@ -313,27 +314,9 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 	defer s.Close()
 	s.Known = f.rerun.known(o.Known)
 
-	original, _, err := replay.Record(s, res.Seed, sweep.ConfigOf(&res))
+	page, description, err := shrinkAndDraw(ctx, s, res)
 	if err != nil {
-		t.Fatal(err)
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, shrinkTimeout)
-	defer cancel()
-	origin := fmt.Sprint("of seed ", res.Seed)
-	shown, end, err := s.Shrink(ctx, original) // If shrinking fails, shown is the original.
-	if err == nil {
-		_, res, _ = shown.Replay(s, sim.Config{})
-		origin = fmt.Sprintf("seed %d was %s", res.Seed, report.ShrunkText(original.Step, original.Scenario, &res))
-	}
-	description := report.Describe(&res) + trace.WrapNarrow("    "+origin, 8)
-	if note := end.Note(1); note != "" {
-		description += "    " + note + "\n"
-	}
-
-	page := report.Explain(s, shown)
-	if err := s.Err(); err != nil {
-		t.Fatalf("%s    of seed %d, not shrunk: %v\n%s", report.Describe(&f.result), res.Seed, err, command)
+		t.Fatalf("%s    of seed %d, not shrunk: %v\n%s", report.Describe(&res), res.Seed, err, command)
 	}
 	page.Timeline.Run.Command = command
 	name := filepath.Join(t.ArtifactDir(), "run.html")
@@ -347,4 +330,30 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 		title = p.Title // The page shows a fresh run, which can end differently for a nondeterministic client.
 	}
 	t.Errorf("%s\n%s%s\n%s\npage: %s", title, description, shortest.Text(), command, name)
+}
+
+// shrinkAndDraw shrinks the failing run res, if possible, and returns the page and description of the shortest run.
+func shrinkAndDraw(ctx context.Context, s *sweep.Session, res sim.Result) (_ *report.Run, description string, _ error) {
+	file, _, err := replay.Record(s, res.Seed, sweep.ConfigOf(&res))
+	if err != nil {
+		return nil, "", err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, shrinkTimeout)
+	defer cancel()
+	origin := fmt.Sprint("of seed ", res.Seed)
+	short, end, err := s.Shrink(ctx, file)
+	if host.Reached(err) {
+		return nil, "", err
+	}
+	if err == nil { // Some failures, such as crashes, cannot be shrunk.
+		origin = fmt.Sprintf("seed %d was %s", res.Seed, report.ShrunkText(file.Step, file.Scenario, &short.Result))
+		file, res = short.File, short.Result
+	}
+	description = report.Describe(&res) + trace.WrapNarrow("    "+origin, 8)
+	if note := end.Note(1); note != "" {
+		description += "    " + note + "\n"
+	}
+	page, err := report.Explain(s, file)
+	return page, description, err
 }

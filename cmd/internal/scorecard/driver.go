@@ -52,7 +52,9 @@ func testDriver(ctx context.Context, dir string) (*driver, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.replayDefects(a)
+	if err := d.replayDefects(a); err != nil {
+		return nil, err
+	}
 	if err := d.sweep(ctx, a, seeds); err != nil || len(d.problems) > 0 {
 		return d, err // Skip the benchmark: no page will be written, and a crash there would hide the problems.
 	}
@@ -103,14 +105,19 @@ func loadDefect(stem string) (defect, error) {
 }
 
 // replayDefects records a problem for each replay file that no longer reproduces its violation.
-func (d *driver) replayDefects(a *adapter.Adapter) {
+func (d *driver) replayDefects(a *adapter.Adapter) error {
 	s := sweep.NewSession(a)
 	defer s.Close()
 	for _, x := range d.Defects {
-		if res := s.Replay(x.Replay, false).Result; res.Verdict != sim.Violation || !x.Replay.Expects(res) {
+		r, err := s.Replay(x.Replay, false)
+		if err != nil {
+			return err
+		}
+		if r.Result.Verdict != sim.Violation || !x.Replay.Expects(r.Result) {
 			d.problems = append(d.problems, fmt.Sprintf("%s: %s no longer reproduces:\n%s", d.Name, x.Name, x.Command))
 		}
 	}
+	return nil
 }
 
 // sweep runs the first n seeds and records a problem if it finds a failure not listed in known.txt.

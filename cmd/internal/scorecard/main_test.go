@@ -44,7 +44,7 @@ func TestDefectAndItsFix(t *testing.T) {
 
 	d.problems = nil
 	d.known = spec.KnownOf(d.Sweep.ViolationIDs()...)
-	d.replayDefects(faulty)
+	require.NoError(t, d.replayDefects(faulty))
 	require.NoError(t, d.sweep(t.Context(), faulty, seeds))
 	require.Empty(t, d.problems)
 	page, err := render([]*driver{d}, []benchmark{ours, theirs})
@@ -56,7 +56,7 @@ func TestDefectAndItsFix(t *testing.T) {
 
 	fixed := *core.Default
 	fixed.ShrinkSteps = 10_000 // for few fuzzed runs
-	d.replayDefects(&fixed)
+	require.NoError(t, d.replayDefects(&fixed))
 	require.Len(t, d.problems, 1, "the defect is gone")
 }
 

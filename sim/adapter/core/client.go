@@ -34,12 +34,8 @@ type run struct {
 func (c *Client) Start(_ trace.Time, s *adapter.Setup) error {
 	c.run = run{setup: *s}
 	c.findings = nil
-	c.SetProbes(s.Probes)
-	if c.core == nil {
-		return c.create()
-	}
-	c.core.Reset(Options(s))
-	return nil
+	c.probes = s.Probes
+	return c.create()
 }
 
 func (c *Client) create() error {

@@ -20,7 +20,7 @@ func (l Limit) Error() string { return string(l) }
 
 // The limits of the host.
 const (
-	Threads     Limit = "the host is out of processes and threads (ulimit -u, or a container's limit)"
+	Threads     Limit = "the host is out of processes and threads (ulimit -u or -v, or a container's limit)"
 	Memory      Limit = "the host is out of memory or address space (ulimit -v or -d, or a container's limit)"
 	Descriptors Limit = "the host is out of file descriptors (ulimit -n)"
 	FileSize    Limit = "the host limits the size of files (ulimit -f)"

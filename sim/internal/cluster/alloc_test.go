@@ -1,7 +1,9 @@
 package cluster_test
 
 import (
+	"maps"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,49 +18,63 @@ import (
 	"ticketing/sim/simtest/long"
 )
 
-// TestWarmClusterAllocatesNothing runs the same seeds twice. By the second pass, all buffers are large enough. The only
-// remaining allocations are two copies of each unmatched grant's key: one for the lookup and one for the release lane.
+// TestWarmClusterAllocatesNothing runs the same seeds repeatedly. Once all buffers are large enough, the cluster
+// allocates nothing in a step. The cores still do, because every run has new ones.
 func TestWarmClusterAllocatesNothing(t *testing.T) {
 	c := cluster.New(core.Default)
 	var rec recorder.Recorder
 	c.Listen(&rec)
-	var probes probe.Counts
-	c.SetProbes(&probes)
-	for i := range scenario.All {
-		s := &scenario.All[i]
-		t.Run(s.Name, func(t *testing.T) {
-			seeds := long.N(5, 20)
-			run := func(seed uint64) (mallocs uint64) {
+	c.SetProbes(new(probe.Counts))
+	runAll := func() {
+		for i := range scenario.All {
+			for seed := range long.N[uint64](5, 20) {
 				var src choice.Seeded
 				src.Reset(seed)
-				p := s.Draw(&src, core.Default, short)
-				p.Rates[fault.ClientCrash] = 0
+				p := scenario.All[i].Draw(&src, core.Default, short)
 				// A map with hundreds of owners is deliberately not reused; see state.Clear.
 				p.Crowd, p.FreezeCalls = min(p.Crowd, 16), min(p.FreezeCalls, 16)
-				c.Reset(&p, &src)
-				var before, after runtime.MemStats
-				runtime.ReadMemStats(&before)
-				for c.Failures() == nil && c.Step() && c.Steps() < p.StepsMax {
+				p.Rates[fault.ClientCrash] = 0
+				if scenario.All[i].Breaks != fault.None { // A failure allocates its description.
+					continue
 				}
-				runtime.ReadMemStats(&after)
-				hits := probes.Take()
-				orphans := hits["orphan/queued"] + hits["unmatched/granted"]
-				if c.Failures() != nil {
-					return 0 // other tests report it
+				for c.Reset(&p, &src); c.Steps() < p.StepsMax && c.Step(); {
 				}
-				mallocs = after.Mallocs - before.Mallocs
-				return mallocs - min(mallocs, orphans)
 			}
-			for seed := range uint64(seeds) {
-				run(seed)
-			}
-			for seed := range uint64(seeds) {
-				n := run(seed)
-				for again := 0; n > 0 && again < 3; again++ {
-					n = run(seed) // the runtime allocates too, but not at the same places
-				}
-				require.Zero(t, n, "seed %d, %d events", seed, c.Steps())
-			}
-		})
+		}
 	}
+	runAll()
+
+	defer func(rate int) { runtime.MemProfileRate = rate }(runtime.MemProfileRate)
+	runtime.MemProfileRate = 1
+	var before, after map[string]int64
+	for range 5 { // A bytes.Buffer keeps growing for a while, until it is twice as large as its contents.
+		before = allocationsInSteps()
+		runAll()
+		if after = allocationsInSteps(); maps.Equal(before, after) {
+			break
+		}
+	}
+	require.Equal(t, before, after)
+}
+
+// allocationsInSteps counts the profiled allocations in Cluster.Step but outside the core, by their call stacks.
+func allocationsInSteps() map[string]int64 {
+	runtime.GC() // The profile covers only what the collector has seen.
+	n, _ := runtime.MemProfile(nil, true)
+	records := make([]runtime.MemProfileRecord, 2*n+100)
+	n, _ = runtime.MemProfile(records, true)
+
+	counts := map[string]int64{}
+	for _, r := range records[:n] {
+		stack := ""
+		for frames, more := runtime.CallersFrames(r.Stack()), true; more; {
+			var f runtime.Frame
+			f, more = frames.Next()
+			stack += f.Function + " "
+		}
+		if strings.Contains(stack, "(*Cluster).Step") && !strings.Contains(stack, "client/demux") {
+			counts[stack] += r.AllocObjects
+		}
+	}
+	return counts
 }

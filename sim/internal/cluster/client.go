@@ -43,7 +43,6 @@ type process struct {
 	attributor adapter.Attributor  `state:"own"`
 	checker    adapter.SelfChecker `state:"own"`
 	logger     adapter.Logger      `state:"own"`
-	setup      *adapter.Setup      `state:"own"`
 	read       []byte              `state:"scratch"` // buffer lent to the client as Input.Data
 }
 
@@ -65,8 +64,8 @@ type client struct {
 	hasOwners             bool
 }
 
-// reset prepares the clients for a new run and gives each clock a random offset and drift. It reuses processes from
-// earlier runs but does not start them.
+// reset prepares the clients for a new run and gives each clock a random offset and drift. It creates any missing
+// processes but does not start them.
 func (cs *clients) reset() {
 	p := &cs.p
 	cs.dialers = state.Resize(cs.dialers, p.Net.Conns)
@@ -94,7 +93,7 @@ func (cs *clients) reset() {
 // newProcess creates an instance of the client under test and detects which optional interfaces it implements.
 func (cs *clients) newProcess() process {
 	cs.enter()
-	p := process{Client: cs.adapter.New(), setup: new(adapter.Setup)}
+	p := process{Client: cs.adapter.New()}
 	cs.probes.Attach(p.Client)
 	cs.leave()
 
@@ -107,33 +106,24 @@ func (cs *clients) newProcess() process {
 // start configures and starts client c's process, either at the beginning of a run or after a crash.
 func (cs *clients) start(c int) {
 	cl := &cs.all[c]
-	setup := cl.process.setup
+	setup := &adapter.Setup{
+		Index:     c,
+		Addrs:     cs.names.Addrs,
+		Secret:    cs.secretOf(c),
+		Keys:      cs.p.Keys,
+		Seed:      (cs.p.Entropy*trace.MaxClients+uint64(c))*trace.MaxIncarnations + uint64(cs.incarnations[c]),
+		OwnerBase: cs.ownerBase(c),
+		Tuning:    cs.p.Tuning,
+		OpShift:   cs.p.OpShift,
+		Scope:     cs.p.IsScope(),
+		NoCancel:  !cs.mayCancel(),
+		Source:    cs.env,
+		Probes:    cs.probes,
 
-	// The client uses these callbacks to consult the simulator in the middle of a step. Create them only once, to avoid
-	// allocating on every run.
-	if setup.Reserve == nil {
-		setup.Reserve = func(id trace.ConnID, size int) (int, trace.Time) { return cs.reserve(c, id, size) }
-		setup.MaybeInject = func(f fault.Fault, id trace.ConnID) (bool, trace.Time) {
-			return cs.transportFault(c, f, id)
-		}
-		setup.Preempter = preempter{cs, c}
-	}
-	*setup = adapter.Setup{
-		Index:       c,
-		Addrs:       cs.names.Addrs,
-		Secret:      cs.secretOf(c),
-		Keys:        cs.p.Keys,
-		Seed:        (cs.p.Entropy*trace.MaxClients+uint64(c))*trace.MaxIncarnations + uint64(cs.incarnations[c]),
-		OwnerBase:   cs.ownerBase(c),
-		Tuning:      cs.p.Tuning,
-		OpShift:     cs.p.OpShift,
-		Scope:       cs.p.IsScope(),
-		NoCancel:    !cs.mayCancel(),
-		Source:      cs.env,
-		Reserve:     setup.Reserve,
-		Preempter:   setup.Preempter,
-		MaybeInject: setup.MaybeInject,
-		Probes:      cs.probes,
+		// The client uses these callbacks to consult the simulator in the middle of a step.
+		Reserve:     func(id trace.ConnID, size int) (int, trace.Time) { return cs.reserve(c, id, size) },
+		MaybeInject: func(f fault.Fault, id trace.ConnID) (bool, trace.Time) { return cs.transportFault(c, f, id) },
+		Preempter:   preempter{cs, c},
 	}
 	cs.enter()
 	err := cl.process.Start(cs.local(c), setup)

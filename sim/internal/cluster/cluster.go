@@ -228,9 +228,8 @@ func (c *Cluster) Hash() uint64 { return c.env.log.hash }
 func (c *Cluster) SetProbes(counts *probe.Counts) {
 	c.net.SetProbes(counts)
 	c.env.probes = counts
-	all := c.clients.all[:cap(c.clients.all)] // Include the spare processes, which a later Reset may reuse.
-	for i := range all {
-		counts.Attach(all[i].process.Client)
+	for i := range c.clients.all {
+		counts.Attach(c.clients.all[i].process.Client)
 	}
 }
 

@@ -13,7 +13,6 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"encoding/gob"
 	"fmt"
@@ -145,8 +144,7 @@ func runAll(ctx context.Context, o Options, jobs []job) ([]measurement, error) {
 			r := worker.NewRunner(o.Adapter)
 			defer r.Close()
 			for i, ok := take(); ok && working.Err() == nil; i, ok = take() {
-				results[i], err = jobs[i].runOn(r)
-				if err := cmp.Or(r.Err(), err); err != nil {
+				if results[i], err = jobs[i].runOn(r); err != nil {
 					return fmt.Errorf("%w (in seed %d of %s)", err, jobs[i].Seed, jobs[i].Outage)
 				}
 				finish(&results[i])
@@ -188,18 +186,17 @@ func (j job) runOn(r *worker.Runner) (measurement, error) {
 		}
 		// The process crashed. Retry through Runner.Run, which locates the crash and assigns blame.
 	}
-	return j.Run(r, nil).(measurement), nil
+	return j.measure(r)
 }
 
 // Run implements [worker.Batch].
-func (j job) Run(r, _ *worker.Runner) any {
+func (j job) Run(r, _ *worker.Runner) (any, error) { return j.measure(r) }
+
+func (j job) measure(r *worker.Runner) (measurement, error) {
 	m := newMeter()
 	s := sim.Spec{Scenario: j.Outage, Checks: spec.CheckContract}
 	res, err := r.Run(j.Seed, sim.Config{Spec: s, Known: tolerated, Event: m.observe})
-	if err != nil {
-		panic(err) // The Spec is valid.
-	}
-	return measurement{Result: res, Metrics: m.finish()}
+	return measurement{Result: res, Metrics: m.finish()}, err
 }
 
 // tolerated lists the violations that a benchmark run allows: broken contract rules and calls that never return. Other

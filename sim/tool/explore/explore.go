@@ -123,24 +123,22 @@ type Violation struct {
 	Shortest bool          `json:"shortest"` // no violation has a shorter counterexample
 }
 
-// Replay runs the counterexample as an ordinary simulation of scope s and returns the replay file and the result. The
-// runner must use the core that was model-checked. Replay returns an error if the simulation's verdict differs from
+// Replay runs the counterexample as an ordinary simulation of scope s and returns its recording. The runner must use
+// the core that was model-checked. Replay returns an error if r.Run does, or if the simulation's verdict differs from
 // v.Verdict.
 //
 // If the first attempt gives a different verdict, Replay retries with [sim.Config.Repeat] in case the bug is in the
 // code that copies the core. The model checker copies the core at every step, but a simulation copies it only when
 // Repeat is set.
-func (v *Violation) Replay(r replay.Runner, s sim.Spec) (file *replay.File, res sim.Result, err error) {
+func (v *Violation) Replay(r replay.Runner, s sim.Spec) (run replay.Recording, err error) {
 	path := replay.File{Spec: s, Draws: v.Draws}
 	for _, repeat := range []bool{false, true} {
-		// Only the verdict matters, so ignore errors about divergence or unused draws.
-		file, res, _ = path.Replay(r, sim.Config{Repeat: repeat})
-		if res.Verdict == v.Verdict {
-			return file, res, nil
+		if run, err = path.Replay(r, sim.Config{Repeat: repeat}); err != nil || run.Result.Verdict == v.Verdict {
+			return run, err
 		}
 	}
-	return nil, res, fmt.Errorf("explore: the counterexample to %s does not reproduce: its replay ends with %v %s",
-		v.Property, res.Verdict, res.Property)
+	return run, fmt.Errorf("explore: the counterexample to %s does not reproduce: its replay ends with %v %s",
+		v.Property, run.Result.Verdict, run.Result.Property)
 }
 
 // Scopes returns the names of the scopes that [Run] accepts.

@@ -79,10 +79,11 @@ func TestEveryScopeKillsMutant(t *testing.T) {
 			require.NotNil(t, r.Violation)
 			require.Equal(t, trace.NotFound, r.Violation.Event.Outcome)
 
-			_, _, err = r.Violation.Replay(sim.NewRunner(nil), sim.Spec{Scenario: name})
+			_, err = r.Violation.Replay(sim.NewRunner(nil), sim.Spec{Scenario: name})
 			require.ErrorContains(t, err, "does not reproduce", "the correct core passes")
-			_, res, err := r.Violation.Replay(sim.NewRunner(core.New(notFoundForReleased)), sim.Spec{Scenario: name})
+			run, err := r.Violation.Replay(sim.NewRunner(core.New(notFoundForReleased)), sim.Spec{Scenario: name})
 			require.NoError(t, err)
+			res := run.Result
 			require.Equal(t, r.Violation.Property, res.Property)
 			require.Equal(t, r.Violation.Step, res.Steps)
 			if !r.Violation.Shortest {
@@ -131,9 +132,9 @@ func TestHistoriesAreChecked(t *testing.T) {
 	r, err := Run(faulty, s, Options{})
 	require.NoError(t, err)
 	require.Equal(t, checker.NotFoundWhileHeld, r.Violation.Property)
-	file, _, err := r.Violation.Replay(sim.NewRunner(faulty), s)
+	run, err := r.Violation.Replay(sim.NewRunner(faulty), s)
 	require.NoError(t, err)
-	require.Equal(t, r.Violation.Property, file.Property)
+	require.Equal(t, r.Violation.Property, run.File.Property)
 }
 
 // The history of a random run is always one that the search has checked.
@@ -288,9 +289,9 @@ func TestEndlessPathIsALivelock(t *testing.T) {
 	s := sim.Spec{Scenario: "waiters", Checks: spec.CheckLinearizability} // The timer also breaks rule shut-down.
 	r, err := Run(faulty, s, Options{Workers: 1, StatesMax: 2 * MaxDepth})
 	require.NoError(t, err)
-	file, _, err := r.Violation.Replay(sim.NewRunner(faulty), s)
+	run, err := r.Violation.Replay(sim.NewRunner(faulty), s)
 	require.NoError(t, err)
-	require.Equal(t, property.Livelock, file.Property)
+	require.Equal(t, property.Livelock, run.File.Property)
 }
 
 func TestLimits(t *testing.T) {

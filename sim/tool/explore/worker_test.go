@@ -126,7 +126,7 @@ func TestClientPanicOutsideStepIsAViolation(t *testing.T) {
 		require.NotNil(t, r.Violation)
 		require.Equal(t, adapter.PropertyPanic, r.Violation.Property)
 
-		_, _, err = r.Violation.Replay(sim.NewRunner(faulty), scope)
+		_, err = r.Violation.Replay(sim.NewRunner(faulty), scope)
 		require.NoError(t, err)
 	}
 }

@@ -21,12 +21,12 @@ func Example() {
 		log.Fatal(err)
 	}
 
-	_, res, err := file.Replay(runner, sim.Config{})
+	again, err := file.Replay(runner, sim.Config{})
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("verdict:", res.Verdict)
-	fmt.Println("same trace:", res.Hash == original.Hash)
+	fmt.Println("verdict:", again.Result.Verdict)
+	fmt.Println("same trace:", again.Result.Hash == original.Hash)
 	// Output:
 	// verdict: pass
 	// same trace: true

@@ -78,8 +78,8 @@ type Runner interface {
 // seed if c.Source is nil. In the latter case, a run that makes more than [choice.MaxDraws] draws is recorded as just
 // its seed; see [File.Seeded]. A seed cannot reproduce draws from c.Source, so those are truncated at the limit.
 //
-// The run uses new client instances and stops at the first failure. Record returns an error only if r.Run does. The
-// caller should fill in the file's Comment and Build fields.
+// The run stops at the first failure. Record returns an error only if r.Run does. The caller should fill in the file's
+// Comment and Build fields.
 func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 	fromSeed := c.Source == nil
 	if fromSeed {
@@ -90,7 +90,6 @@ func Record(r Runner, seed uint64, c sim.Config) (*File, sim.Result, error) {
 	recorder := choice.Recorder{Source: c.Source}
 	c.Source = &recorder
 	c.FailFast = true
-	c.NewClients = true
 
 	res, err := r.Run(seed, c)
 	if err != nil {
@@ -117,57 +116,63 @@ func OfSeed(res *sim.Result) *File {
 	return f
 }
 
+// A Recording pairs a run's result with the replay file that reproduces it.
+type Recording struct {
+	Result sim.Result `json:"result"`
+	File   *File      `json:"-"`
+
+	// Diverged is set if the run was a replay that only approximates its original (see [choice.Replay]). If such a run
+	// passes, the bug is not necessarily fixed. Diverged is a [*choice.Divergence] if the run requested a draw that was
+	// not recorded, and a different error if draws were left over.
+	Diverged error `json:"-"`
+}
+
 // Replay runs f on r and returns a new recording of the run. The file's Spec and draws take precedence over the
-// settings in c. The runner must use the client that the file was recorded with.
-//
-// Replay returns a [*choice.Divergence] if the simulation requests a draw that is not in f, and a different error if
-// draws are left over. In both cases, it still returns a recording and a result, but the run only approximates the
-// original (see [choice.Replay]). If such a run passes, the bug is not necessarily fixed.
-//
-// If r.Run returns an error, the returned recording is nil.
-func (f *File) Replay(r Runner, c sim.Config) (recorded *File, res sim.Result, err error) {
+// settings in c. The runner must use the client that the file was recorded with. Replay returns an error only if r.Run
+// does.
+func (f *File) Replay(r Runner, c sim.Config) (run Recording, err error) {
 	c.Spec = f.Spec
 	c.FailFast = true
-	c.NewClients = true
 	c.Repeat = c.Repeat || property.NeedsRepeat(f.Property)
 
 	var src choice.Replay
 	src.Reset(f.Draws)
 	if f.Seeded {
-		res, err = r.Run(f.Seed, c)
-		recorded = OfSeed(&res)
+		run.Result, err = r.Run(f.Seed, c)
+		run.File = OfSeed(&run.Result)
 	} else {
 		c.Source = &src
-		recorded, res, err = Record(r, f.Seed, c)
+		run.File, run.Result, err = Record(r, f.Seed, c)
 	}
 	if err != nil {
-		return nil, res, err
+		return Recording{}, err
 	}
-	recorded.Comment = f.Comment
-	recorded.Build = f.Build
-	recorded.ShrunkFrom, res.ShrunkFrom = f.ShrunkFrom, f.ShrunkFrom
+	run.File.Comment = f.Comment
+	run.File.Build = f.Build
+	run.File.ShrunkFrom, run.Result.ShrunkFrom = f.ShrunkFrom, f.ShrunkFrom
 
 	if d := src.Divergence(); d != nil {
-		err = d
+		run.Diverged = d
 	} else if n := src.Left(); n > 0 {
-		err = fmt.Errorf("the run ends with %d of %d draws left", n, len(f.Draws))
+		run.Diverged = fmt.Errorf("the run ends with %d of %d draws left", n, len(f.Draws))
 	}
-	return recorded, res, err
+	return run, nil
 }
 
 // Locate replays f to find the code locations of its preemptions, and stores them in f.Preemptions. It skips the replay
-// if f contains no preemptions. The runner must use the same build that recorded f.
-func (f *File) Locate(r Runner) {
+// if f contains no preemptions. The runner must use the same build that recorded f. Locate returns an error only if
+// r.Run does.
+func (f *File) Locate(r Runner) error {
 	f.Preemptions = nil
 	if cluster.Distances(f.Draws) == 0 {
-		return
+		return nil
 	}
 	var src choice.Replay
 	src.Reset(f.Draws)
 	locator := &cluster.Locator{Recorder: choice.Recorder{Source: &src}}
-	if _, err := r.Run(f.Seed, sim.Config{Spec: f.Spec, Source: locator, FailFast: true}); err == nil {
-		f.Preemptions = locator.Found
-	}
+	_, err := r.Run(f.Seed, sim.Config{Spec: f.Spec, Source: locator, FailFast: true})
+	f.Preemptions = locator.Found
+	return err
 }
 
 // Fails reports whether the recorded run was a failure; see [sim.Result.Fails].

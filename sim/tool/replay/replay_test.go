@@ -24,10 +24,11 @@ func TestRecordedSeedReplays(t *testing.T) {
 		read, err := replay.Parse(f.Text())
 		require.NoError(t, err)
 		require.Equal(t, f.Text(), read.Text())
-		again, got, diverged := read.Replay(r, sim.Config{})
-		require.NoError(t, diverged)
-		require.Equal(t, want, got)
-		require.Equal(t, f.Draws, again.Draws)
+		again, err := read.Replay(r, sim.Config{})
+		require.NoError(t, err)
+		require.NoError(t, again.Diverged)
+		require.Equal(t, want, again.Result)
+		require.Equal(t, f.Draws, again.File.Draws)
 	}
 }
 
@@ -37,12 +38,14 @@ func TestReplayDiverges(t *testing.T) {
 	require.NoError(t, err)
 	short, long := *f, *f
 	short.Draws = f.Draws[:len(f.Draws)-1]
-	_, _, diverged := short.Replay(r, sim.Config{})
-	require.ErrorContains(t, diverged, "the recording ends")
+	again, err := short.Replay(r, sim.Config{})
+	require.NoError(t, err)
+	require.ErrorContains(t, again.Diverged, "the recording ends")
 
 	long.Draws = append(f.Draws[:len(f.Draws):len(f.Draws)], f.Draws[0])
-	_, _, diverged = long.Replay(r, sim.Config{})
-	require.ErrorContains(t, diverged, "1 of")
+	again, err = long.Replay(r, sim.Config{})
+	require.NoError(t, err)
+	require.ErrorContains(t, again.Diverged, "1 of")
 }
 
 const good = `# comment

@@ -65,4 +65,5 @@ function command(line) {
 
 // drawSummary draws labeled lists: what was tested, or the parameters of a run.
 const drawSummary = rows =>
-  html('dl.summary', rows.map(({label, items}) => [html('dt', label), html('dd', items?.join(', '))]));
+  html('dl.summary', rows.map(({label, heading, items}) =>
+    [html('dt', label), html('dd', heading ? `${heading} ` : '', items?.join(', '))]));

@@ -65,15 +65,15 @@ func (r *Report) WriteSummary(w io.Writer) error {
 func (r *Report) topFindingMarkdown(f *sweep.Finding) string {
 	text := fmt.Sprintf("## Failed: %s\n\n%s%s\n\n%s", escapeMarkdown(title(f)), codeBlock(details(f)),
 		escapeMarkdown(r.foundText(f)), commandBlock(f))
-	if trace := r.traceText(f); trace != "" {
+	if trace := r.topTraceText(f); trace != "" {
 		text += "\nThe trace of this run:\n\n" + codeBlock(trace)
 	}
 	return text + "\n"
 }
 
-// traceText returns the trace of the run that illustrates f, or "" if it is not available.
-func (r *Report) traceText(f *sweep.Finding) string {
-	if run := r.explain(f); run != nil {
+// topTraceText returns the trace of the run that illustrates the top finding f, or "" if it is not available.
+func (r *Report) topTraceText(f *sweep.Finding) string {
+	if run := r.pages[0]; run != nil {
 		return run.Timeline.Text()
 	}
 	// The file's comment holds the trace as it was recorded, unless only a fuzzed or different run fails now.

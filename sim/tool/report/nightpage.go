@@ -58,8 +58,8 @@ type scenarioRow struct {
 // runPagesMax is the number of findings whose run pages are embedded in a report.
 const runPagesMax = 20
 
-// WriteHTML writes the report as a self-contained HTML file that shows findings and coverage. For each of the first 20
-// findings, the file also embeds a page that visualizes the failing run.
+// WriteHTML writes the report as a self-contained HTML file that shows findings and coverage. It embeds the pages from
+// [Report.DrawFindings].
 func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{Title: "ticketsim: sweep report"}
 	data := sweepPageData{
@@ -84,7 +84,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	data.Summary = slices.Concat(detailRows(&sum.Summary, clients...), otherFailureRows(sum.Findings), data.Summary)
 	sum.Findings, sum.ProbeRuns = nil, nil
 
-	for i, f := range r.Findings {
+	for _, f := range r.Findings {
 		violated, _ := property.Find(f.Example.Property)
 		row := findingRow{
 			Finding: &f, Title: title(&f), Rule: violated.Statement, Fails: f.Fails(), File: fileText(&f),
@@ -96,15 +96,13 @@ func (r *Report) WriteHTML(w io.Writer) error {
 			row.State = headline(&f)
 		}
 		data.Findings = append(data.Findings, row)
-
-		if i >= runPagesMax {
+	}
+	for i, run := range r.pages {
+		if run == nil {
 			continue
 		}
-		if run := r.explain(&f); run != nil {
-			run.History = "" // Twenty visualizations would make the report slow to load.
-			if err := p.add(fmt.Sprint("page-", i), run.Write); err != nil {
-				return err
-			}
+		if err := p.add(fmt.Sprint("page-", i), run.Write); err != nil {
+			return err
 		}
 	}
 
@@ -130,29 +128,44 @@ func (r *Report) foundText(f *sweep.Finding) string {
 	return headline(f) + "."
 }
 
-// explain returns the page of the run that illustrates a finding. It returns nil if r.Session cannot run the finding's
+// DrawFindings replays the first 20 findings on s, to give each a page that visualizes its failing run. It stops if a
+// run reaches a limit of the host. The report can still be written then, without the remaining pages.
+func (r *Report) DrawFindings(s *sweep.Session) (err error) {
+	for i, f := range r.Findings[:min(len(r.Findings), runPagesMax)] {
+		if r.pages[i], err = drawFinding(s, &f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// drawFinding returns the page of the run that illustrates a finding. It returns nil if s cannot run the finding's
 // replay file, or does not get the run that the finding describes, as can happen with a different build.
-func (r *Report) explain(f *sweep.Finding) *Run {
+func drawFinding(s *sweep.Session, f *sweep.Finding) (*Run, error) {
 	file, err := replay.Load(f.ReplayFile)
-	if err != nil || !f.Fails() || !r.Session.CanRun(file.Spec) {
-		return nil
+	if err != nil || !f.Fails() || !s.CanRun(file.Spec) {
+		return nil, nil
 	}
-	r.Session.Known = f.ReplayKnown
+	s.Known = f.ReplayKnown
 	if f.Runs > 0 && f.Recorded == nil { // Until the file is shrunk, it holds the first example, not the simplest.
-		file, r.Session.Known = replay.OfSeed(&f.Example), f.Example.Known
+		file, s.Known = replay.OfSeed(&f.Example), f.Example.Known
 	}
-	again := r.Session.Replay(file, false) // Perhaps only one of the file's fuzzed runs fails.
+	again, err := s.Replay(file, false) // Perhaps only one of the file's fuzzed runs fails.
+	if err != nil {
+		return nil, err
+	}
 	got, want := &again.Result, f.Shown()
 	isSame := got.Step == want.Step && got.At == want.At || property.NeedsRepeat(want.Property)
 	if !again.State.Fails() || got.ID() != want.ID() || !isSame {
-		return nil
+		return nil, nil
 	}
-	run := Explain(r.Session, again.File)
-	if r.Session.Err() != nil {
-		return nil
+	run, err := Explain(s, again.File)
+	if err != nil {
+		return nil, err
 	}
 	run.Timeline.Run.Command = f.Command
-	return run
+	run.History = "" // Twenty visualizations would make the report slow to load.
+	return run, nil
 }
 
 // scenarioRows breaks a total down by scenario.

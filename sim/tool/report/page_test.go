@@ -56,8 +56,10 @@ func TestRunPage(t *testing.T) {
 	short, _, err := s.Shrink(context.Background(), whole)
 	require.NoError(t, err)
 
+	page, err := report.Explain(s, short.File)
+	require.NoError(t, err)
 	var text bytes.Buffer
-	require.NoError(t, report.Explain(s, short).Write(&text))
+	require.NoError(t, page.Write(&text))
 	require.Less(t, text.Len(), 300_000)
 	for _, address := range []string{"http://", "https://", "src="} {
 		require.NotContains(t, strings.ReplaceAll(text.String(), "http://www.w3.org/2000/svg", ""), address)
@@ -65,7 +67,7 @@ func TestRunPage(t *testing.T) {
 
 	data := unpack(t, text.String())
 	require.Len(t, data, 5)
-	require.Contains(t, data["summary"], "1 history: ")
+	require.Contains(t, data["summary"], `"heading":"1 history:"`)
 	require.Contains(t, data["timeline"], `"verdict":"violation"`)
 	for _, block := range data {
 		require.NotContains(t, block, cluster.Secret)

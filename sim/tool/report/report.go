@@ -24,8 +24,7 @@ import (
 
 // A Report describes one nightly run, and can be written in several formats. See [Read].
 type Report struct {
-	Failed  string         // why the report does not pass; empty if it does
-	Session *sweep.Session // replays findings to generate their HTML pages; may be nil
+	Failed string // why the report does not pass; empty if it does
 
 	Night    string          // ID of the nightly run; empty if it has none
 	Began    time.Time       // when its first sweep or step began; zero if nothing counts
@@ -39,6 +38,8 @@ type Report struct {
 	Mixed       bool
 
 	History []Night // earlier nightly runs, latest first; they never affect the verdict
+
+	pages [runPagesMax]*Run // by index in Findings; nil for a finding without a page; see DrawFindings
 }
 
 // WriteJSON writes the report as a JSON object with these fields:

@@ -30,15 +30,18 @@ const (
 	visualizationOpsMax = 2000
 )
 
-// Explain replays f and returns the data for an HTML page that explains the run.
-func Explain(s *sweep.Session, f *replay.File) *Run {
+// Explain replays f and returns the data for an HTML page that explains the run. It fails only if s.Run does.
+func Explain(s *sweep.Session, f *replay.File) (*Run, error) {
 	recorder := timeline.NewRecorder(f)
 	marks := &plotter{began: trace.Never}
-	_, res, _ := f.Replay(s, recorder.Config(sim.Config{Event: marks.observe}))
-	r := &Run{Timeline: recorder.Timeline(&res)}
+	run, err := f.Replay(s, recorder.Config(sim.Config{Event: marks.observe}))
+	if err != nil {
+		return nil, err
+	}
+	r := &Run{Timeline: recorder.Timeline(&run.Result)}
 	failure := trace.Never
-	if res.Verdict != sim.Pass {
-		failure = res.At
+	if run.Result.Verdict != sim.Pass {
+		failure = run.Result.At
 	}
 
 	var history strings.Builder
@@ -50,7 +53,7 @@ func Explain(s *sweep.Session, f *replay.File) *Run {
 		checker.New().Visualize(&history, h, checker.Check(h)) == nil {
 		r.History = history.String()
 	}
-	return r
+	return r, nil
 }
 
 // Write writes the page as a self-contained HTML file.

@@ -152,7 +152,7 @@ func groupRows(s *summary.Scorecard, group rule.Set, label, name string, detaile
 		}
 	}
 	if broken != nil {
-		rows = append(rows, row{Items: withHeading(string(summary.Broken), broken)})
+		rows = append(rows, row{Heading: string(summary.Broken) + ":", Items: broken})
 	}
 	if !detailed {
 		return rows
@@ -163,7 +163,7 @@ func groupRows(s *summary.Scorecard, group rule.Set, label, name string, detaile
 	}
 	for _, status := range []summary.Status{summary.NotExercised, summary.NotObservable} {
 		if ids := s.With(status, group); ids != nil {
-			rows = append(rows, row{Items: withHeading(string(status), ids)})
+			rows = append(rows, row{Heading: string(status) + ":", Items: ids})
 		}
 	}
 	return rows

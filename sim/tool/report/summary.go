@@ -20,8 +20,9 @@ import (
 // A row is a labeled list of items. All output formats render summaries and parameters from the same rows, which keeps
 // them consistent. A row without a label continues the previous row.
 type row struct {
-	Label string   `json:"label"`
-	Items []string `json:"items"`
+	Label   string   `json:"label"`
+	Heading string   `json:"heading,omitempty"` // introduces the items, and ends with a colon
+	Items   []string `json:"items"`
 }
 
 // SummaryText formats a sweep's total as a few indented lines. They show how many operations ran, what effects the main
@@ -67,7 +68,7 @@ func detailRows(s *summary.Summary, clients ...string) []row {
 	operations := countItems(s.Operations, summary.OperationNames, adjective)
 	rows := []row{
 		{Label: "client", Items: clients},
-		{Label: "operations", Items: withHeading(FormatNumber(s.Operations.Total()), operations)},
+		{Label: "operations", Heading: FormatNumber(s.Operations.Total()) + ":", Items: operations},
 	}
 	if s.Runs() > 1 {
 		rows = append(rows, row{Items: []string{
@@ -98,7 +99,7 @@ func otherFailureRows(findings []sweep.Finding) []row {
 	if items == nil {
 		return nil
 	}
-	return []row{{Label: "other", Items: withHeading("failed", items)}}
+	return []row{{Label: "other", Heading: "failed:", Items: items}}
 }
 
 // totalRows returns the detailed rows for a sweep in a report.
@@ -131,8 +132,8 @@ func selfTestRows(s *summary.Summary) []row {
 	if len(s.Histories) > 0 {
 		items = append(items, "Porcupine "+FormatNumber(s.Rejected))
 	}
-	heading := Plural(s.FaultyServer, "seed") + " broke the server on purpose"
-	return []row{{Label: "self-test", Items: withHeading(heading, items)}}
+	heading := Plural(s.FaultyServer, "seed") + " broke the server on purpose:"
+	return []row{{Label: "self-test", Heading: heading, Items: items}}
 }
 
 // countItems formats the nonzero counts in the order given by names.
@@ -171,12 +172,7 @@ func historyRows(counts summary.Counts) []row {
 	if items == nil {
 		return nil
 	}
-	return []row{{Label: "Porcupine", Items: withHeading(Plural(total, "history"), items)}}
-}
-
-func withHeading(heading string, items []string) []string {
-	items[0] = heading + ": " + items[0]
-	return items
+	return []row{{Label: "Porcupine", Heading: Plural(total, "history") + ":", Items: items}}
 }
 
 // adjective formats a count such as "2 timed out".
@@ -199,11 +195,11 @@ func rowsText(rows []row) (text string) {
 	const indent = 14
 	for _, r := range rows {
 		var parts []string
+		if r.Heading != "" {
+			parts = append(parts, r.Heading)
+		}
 		for _, item := range r.Items {
 			parts = append(parts, item+",")
-		}
-		if heading, rest, ok := strings.Cut(parts[0], ": "); ok {
-			parts = slices.Replace(parts, 0, 1, heading+":", rest)
 		}
 
 		for i, part := range parts {
@@ -225,7 +221,10 @@ func rowsMarkdown(rows []row) string {
 		if r.Label != "" {
 			bullet = "- **" + r.Label + "**"
 		}
-		fmt.Fprintf(&b, "%s %s\n", bullet, strings.Join(r.Items, ", "))
+		if r.Heading != "" {
+			bullet += " " + r.Heading
+		}
+		fmt.Fprintln(&b, bullet, strings.Join(r.Items, ", "))
 	}
 	return b.String()
 }

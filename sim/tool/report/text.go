@@ -65,11 +65,15 @@ func logText(r *sim.Result) (text string) {
 }
 
 // Comment is a [sweep.CommentFunc]. It returns the timeline of f, followed by the description of its result.
-func Comment(s *sweep.Session, f *replay.File, res *sim.Result) string {
+func Comment(s *sweep.Session, f *replay.File, res *sim.Result) (string, error) {
 	if res.Crashed() || f.Seeded { // Recording a timeline would repeat a crash or a very long run, which takes seconds.
-		return Describe(res) + logText(res)
+		return Describe(res) + logText(res), nil
 	}
-	return timeline.Of(s, f).Text() + Describe(res)
+	events, err := timeline.Of(s, f)
+	if err != nil {
+		return "", err
+	}
+	return events.Text() + Describe(res), nil
 }
 
 // textFindingsMax keeps the output of WriteFindings on one screen.

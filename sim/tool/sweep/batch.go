@@ -1,11 +1,13 @@
 package sweep
 
 import (
+	"cmp"
 	"encoding/gob"
 	"fmt"
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/internal/worker"
 )
@@ -25,24 +27,20 @@ func init() {
 }
 
 // Run runs b inside a worker process. It implements [worker.Batch].
-func (b batch) Run(primary, verifier *worker.Runner) any {
+func (b batch) Run(primary, verifier *worker.Runner) (any, error) {
 	return b.runOn(&Session{Known: b.Known, runner: primary}, &Session{Known: b.Known, runner: verifier})
 }
 
-// runOn runs the batch on the primary session and returns the combined results. It uses the verifier session to rerun:
-//
-//   - every seed with a violation, to check that the failure does not depend on earlier runs;
-//   - the sweep's first seeds and a sample of the others, if they pass, to check determinism.
-func (b batch) runOn(primary, verifier *Session) (sum Sum) {
+// runOn runs the batch on the primary session and returns the combined results. To check determinism, it reruns the
+// sweep's first seeds and a sample of the others on the verifier session, if they pass.
+func (b batch) runOn(primary, verifier *Session) (sum Sum, err error) {
 	for seed := b.Seeds.From; seed < b.Seeds.To; seed++ {
 		res, err := primary.Run(seed, sim.Config{Spec: b.Spec})
-		if err != nil {
-			panic(err) // The Spec has been validated.
+		if err == nil && !res.Fails() && b.checksDeterminism(seed) {
+			res, err = verifier.CheckDeterminism(res)
 		}
-		if res.Verdict == sim.Violation {
-			res = verifier.rerunWithNewClients(res)
-		} else if !res.Fails() && b.checksDeterminism(seed) {
-			res = verifier.CheckDeterminism(res)
+		if err != nil {
+			return Sum{}, err
 		}
 
 		sum.addResult(&res)
@@ -51,7 +49,7 @@ func (b batch) runOn(primary, verifier *Session) (sum Sum) {
 		}
 	}
 	sum.Probes, sum.ProbeRuns = primary.runner.TakeProbes()
-	return sum
+	return sum, nil
 }
 
 const (
@@ -70,7 +68,7 @@ func (b batch) checksDeterminism(seed uint64) bool {
 // A batchRunner runs batches one at a time and rechecks their findings.
 type batchRunner struct {
 	primary  *Session
-	verifier *Session // reruns seeds to check determinism and confirm violations
+	verifier *Session // reruns seeds to check determinism; its coverage probes do not count
 
 	examined map[string]examination // keyed by finding ID
 }
@@ -96,14 +94,16 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 	case w.primary.runner.UsesWorker():
 		sum, crashed, err = w.runInWorker(b)
 	default:
-		sum = b.runOn(w.primary, w.verifier)
+		sum, err = b.runOn(w.primary, w.verifier)
 	}
 	if crashed {
 		sum.Crashes = 1
 	}
-	w.examineFindings(&sum)
-	if limit := w.primary.Err(); limit != nil {
-		return Sum{}, limitInSeeds(limit, b.Seeds)
+	if !host.Reached(err) {
+		err = cmp.Or(w.examineFindings(&sum), err)
+	}
+	if host.Reached(err) { // The batch will be run again when the sweep continues.
+		return Sum{}, &LimitError{Err: err, Seeds: b.Seeds}
 	}
 	return sum, err
 }
@@ -113,7 +113,7 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 //
 // Like crashes, driver hangs are slow to detect, so we count them toward crashesMax.
 func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
-	sum = b.runOn(w.primary, w.verifier)
+	sum, err = b.runOn(w.primary, w.verifier)
 	for i := range sum.Findings {
 		res := &sum.Findings[i].Example
 		if err := Untestable(res); err != nil {
@@ -121,7 +121,7 @@ func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
 		}
 		crashed = crashed || res.Crashed()
 	}
-	return sum, crashed, nil
+	return sum, crashed, err
 }
 
 // runInWorker runs a batch in the worker process. If the process crashes, runInWorker finds the offending seed and
@@ -137,7 +137,7 @@ func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 
 	if b.Seeds.Len() == 1 {
 		// Rerun the seed through Session.Run, which locates the crash and converts it to a result.
-		sum = b.runOn(w.primary, w.verifier)
+		sum, err = b.runOn(w.primary, w.verifier)
 	} else {
 		// The partial sum was lost in the crash. Run the seeds one by one to rebuild it and find the culprit.
 		sum, err = w.runOneByOne(b)
@@ -167,13 +167,16 @@ func (w *batchRunner) runOneByOne(b batch) (sum Sum, err error) {
 // examineFindings reruns the example seed of each finding in a new session, and updates the finding if the result
 // differs.
 //
-// A finding must match what the user will see when rerunning the seed in a new process. It is not enough to create new
-// client instances in the existing process, because a client can keep state in package variables.
-func (w *batchRunner) examineFindings(sum *Sum) {
+// A finding must match what the user will see when rerunning the seed in a new process. A client can keep state in
+// package variables, so a rerun in the existing process is not enough.
+func (w *batchRunner) examineFindings(sum *Sum) error {
 	findings := sum.Findings
 	sum.Findings = nil
 	for _, f := range findings {
-		fresh := w.examine(&f)
+		fresh, err := w.examine(&f)
+		if err != nil {
+			return err
+		}
 		if fresh.ID() != f.ID {
 			// When run on its own, the example seed fails differently or not at all. The finding's other seeds are not
 			// stored and cannot be rerun, so assume that they behave the same way and reclassify them all.
@@ -186,6 +189,7 @@ func (w *batchRunner) examineFindings(sum *Sum) {
 		}
 		sum.addFindings(f)
 	}
+	return nil
 }
 
 // An examination pairs a finding with the result of rerunning its example in a new session.
@@ -202,18 +206,21 @@ const examinedMax = 1024
 //
 // A sweep keeps only the simplest example of each finding (see betterExample). If f's example is no simpler than one
 // that was already rerun, examine skips the rerun and returns the earlier result.
-func (w *batchRunner) examine(f *Finding) sim.Result {
+func (w *batchRunner) examine(f *Finding) (sim.Result, error) {
 	if e, ok := w.examined[f.ID]; ok && !f.betterExample(&e.Finding) {
-		return e.fresh
+		return e.fresh, nil
 	}
 
 	session := w.primary.fresh()
 	defer session.Close()
-	fresh := session.CheckDeterminism(f.Example)
+	fresh, err := session.Reconcile(f.Example, sim.Result{})
+	if err != nil {
+		return fresh, err
+	}
 
 	if len(w.examined) == examinedMax {
 		clear(w.examined)
 	}
 	w.examined[f.ID] = examination{Finding: *f, fresh: fresh}
-	return fresh
+	return fresh, nil
 }

@@ -17,30 +17,20 @@ const symptomNotReproducible = "only-within-the-sweep"
 // depend on earlier runs or on chance.
 func Reproducible(r *sim.Result) bool { return r.Symptom != symptomNotReproducible }
 
-// CheckDeterminism verifies a result by rerunning its seed. If both runs pass and are identical, it returns the result
-// unchanged. Otherwise it calls [Session.Reconcile]. A mismatch is usually reported as a "client-determinism"
-// violation, or as an internal error if the simulator is at fault.
-//
-// Call CheckDeterminism on a different Session from the one that performed the first run. To confirm a failure, use a
-// newly created Session, because the failure may have been caused by an earlier seed in the same process.
-func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
-	var second sim.Result
-	if !first.Fails() {
-		// New clients expose any state that the first run inherited from an earlier seed. We also switch the second run
-		// to a clone of the cluster periodically, to test cloning.
-		again := sim.Config{
-			Spec: first.Spec, FailFast: first.FailFast, NewClients: true, CloneEvery: first.CloneInterval(),
-		}
-		second, _ = s.Run(first.Seed, again) // Cannot fail: the Spec was already validated.
-		if first.SameRun(&second) {
-			return first
-		}
+// CheckDeterminism verifies a passing result by rerunning its seed, and calls [Session.Reconcile] if the runs differ.
+// The second run periodically switches to a copy of the cluster, to test copying too. To expose state that the
+// simulator keeps between runs, use a different Session from the one that performed the first run.
+func (s *Session) CheckDeterminism(first sim.Result) (sim.Result, error) {
+	second, err := s.Run(first.Seed, sim.Config{Spec: first.Spec, CloneEvery: first.CloneInterval()})
+	if err != nil || first.SameRun(&second) {
+		return first, err
 	}
 	return s.Reconcile(first, second)
 }
 
 // Reconcile determines the final result for a seed whose first run failed or whose two runs differed. If the first run
-// failed, the second result is ignored.
+// failed, the second result is ignored. A mismatch is usually reported as a "client-determinism" violation, or as an
+// internal error if the simulator is at fault.
 //
 // Reconcile reruns the seed with determinism checking enabled (see [sim.Config.Repeat]) and returns:
 //
@@ -50,64 +40,46 @@ func (s *Session) CheckDeterminism(first sim.Result) sim.Result {
 //
 // In two cases, it returns the first result without a rerun: when a driver could not be tested, and when a client other
 // than a driver crashed or hung.
-func (s *Session) Reconcile(first, second sim.Result) sim.Result {
+func (s *Session) Reconcile(first, second sim.Result) (sim.Result, error) {
 	if Untestable(&first) != nil {
-		return first
+		return first, nil
 	}
 	// Rerunning a crash or hang can take seconds and is usually unnecessary. If a worker process crashed, the runner
 	// has already reproduced the crash in a new process. A WebAssembly client starts every run from a clean state, so
 	// it would just crash again. Only drivers need a rerun, because they can depend on input that the simulator does
 	// not control.
 	if first.Crashed() && first.Driver == "" {
-		return first
+		return first, nil
 	}
 
-	repeated, _ := s.Run(first.Seed, sim.Config{Spec: first.Spec, Repeat: true}) // The Spec is valid.
+	repeated, err := s.Run(first.Seed, sim.Config{Spec: first.Spec, Repeat: true})
 	switch {
+	case err != nil:
+		return first, err
 	case first.Fails() && repeated.ID() == first.ID():
 		// The failure is confirmed. Use the rerun's evidence, which also notes any differences between repetitions.
 		first.Evidence = repeated.Evidence
 		if slices.Contains(repeated.Violations, adapter.PropertyDeterminism) {
 			first.Violations = append(slices.Clip(first.Violations), adapter.PropertyDeterminism)
 		}
-		return first
+		return first, nil
 	case repeated.Fails():
 		// The rerun found either the seed's real failure or the cause of the mismatch.
-		return repeated
+		return repeated, nil
 	case !Reproducible(&first):
 		// The result is already marked as not reproducible. Keep its evidence, which describes the original failure.
-		return first
+		return first, nil
 	case first.Fails():
-		return unrepeatable(first, repeated)
+		return unrepeatable(first, repeated), nil
 	}
-	return unrepeatable(first, second)
-}
-
-// rerunWithNewClients reruns a failing seed with new client instances and returns the result. If the rerun passes, the
-// result is a failure marked as not [Reproducible].
-//
-// Sweeps reuse client instances, so state left over from one run can cause a later run to fail. Such failures often
-// share an ID with a much rarer reproducible failure. To keep the reproducible seeds from being drowned out, we rerun
-// every violation before adding it to a finding.
-func (s *Session) rerunWithNewClients(violation sim.Result) sim.Result {
-	if s.runner.Adapter.Sandboxed { // Sandboxed clients start every run from a clean state.
-		return violation
-	}
-	if violation.Crashed() { // The crash was already reproduced in a new worker process.
-		return violation
-	}
-	again, _ := s.Run(violation.Seed, sim.Config{Spec: violation.Spec, NewClients: true}) // The Spec is valid.
-	if again.Fails() {
-		return again
-	}
-	return unrepeatable(violation, again)
+	return unrepeatable(first, second), nil
 }
 
 // unrepeatable returns the failure to report when two runs of a seed differ for an unknown reason. The failure is
 // marked as not [Reproducible]. We blame the client if it is a driver or if either run ended in a violation. Otherwise
 // we blame the simulator.
 func unrepeatable(first, second sim.Result) sim.Result {
-	// An intermittent violation usually means that a reused client kept state from an earlier seed. If the simulator
+	// An intermittent violation usually means that the client kept state in a package variable. If the simulator
 	// were leaking state, passing runs would differ too.
 	violated := first.Verdict == sim.Violation || second.Verdict == sim.Violation
 	// A driver can read input that the simulator does not control, such as a file.

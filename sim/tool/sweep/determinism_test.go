@@ -2,6 +2,7 @@ package sweep_test
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -12,7 +13,6 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
-	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/sweep"
 )
@@ -24,14 +24,10 @@ type unruly struct {
 	demux.Core
 	bug        string
 	struck     bool
-	stale      bool // it has a timer from an earlier simulation
+	stale      bool // it starts with a timer that is due
 	kept, read []byte
-}
-
-func (u *unruly) Reset(o demux.Options) {
-	u.Core.Reset(o)
-	u.struck = u.bug == "Reset"
-	u.stale = u.bug == "incomplete Reset"
+	steps      int
+	counter    *int // equals steps, unless another core counts in it too
 }
 
 func (u *unruly) Deadline() demux.Time {
@@ -44,6 +40,7 @@ func (u *unruly) Deadline() demux.Time {
 func (u *unruly) CopyFrom(src demux.Core) {
 	u.Core.CopyFrom(src.(*unruly).Core)
 	u.struck = u.bug == "CopyFrom"
+	u.steps, u.counter = src.(*unruly).steps, src.(*unruly).counter
 }
 
 func (u *unruly) Step(now demux.Time, in *demux.Input) []demux.Effect {
@@ -52,6 +49,10 @@ func (u *unruly) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	case "keeps Input.Data":
 		u.struck = u.struck || !bytes.Equal(u.kept, u.read)
 		u.kept, u.read = in.Data, bytes.Clone(in.Data)
+	case "shares with the original":
+		u.struck = u.struck || *u.counter != u.steps
+		u.steps++
+		*u.counter++
 	case "overwrites Input.Data":
 		defer clear(in.Data)
 	}
@@ -62,11 +63,11 @@ func (u *unruly) Step(now demux.Time, in *demux.Input) []demux.Effect {
 }
 
 func TestClientIsBlamed(t *testing.T) {
-	for _, bug := range []string{"Reset", "incomplete Reset", "CopyFrom", "keeps Input.Data", "overwrites Input.Data"} {
+	for _, bug := range []string{"CopyFrom", "shares with the original", "keeps Input.Data", "overwrites Input.Data"} {
 		t.Run(bug, func(t *testing.T) {
 			a := core.New(func(o demux.Options) (demux.Core, error) {
 				m, err := demux.New(o)
-				return &unruly{Core: m, bug: bug}, err
+				return &unruly{Core: m, bug: bug, counter: new(int)}, err
 			})
 			seeds := sweep.Range{To: 4}
 			total := run(sweep.Options{Spec: shortRun, Seeds: seeds, Workers: 1, Adapter: a})
@@ -84,67 +85,26 @@ func TestClientIsBlamed(t *testing.T) {
 				found.Evidence = found.Evidence[:len(found.Evidence)-1]
 			}
 			require.Equal(t, found.Evidence, res.Evidence)
-			require.Equal(t, sweep.StillFails, sweep.NewSession(a).Replay(file, false).State)
+			require.Equal(t, sweep.StillFails, sweep.MustReplay(t, sweep.NewSession(a), file).State)
 		})
 	}
 }
 
-// A worn core has a bug that shows in some runs, and from then on in all, because Reset does not undo it.
-type worn struct {
-	demux.Core
-	broken bool
-}
-
-func (w *worn) CopyFrom(src demux.Core) { w.Core.CopyFrom(src.(*worn).Core) }
-
-func (w *worn) Step(now demux.Time, in *demux.Input) []demux.Effect {
-	effects := w.Core.Step(now, in)
-	for i := range effects {
-		e := &effects[i]
-		if w.broken && e.Outcome == demux.Granted {
-			e.Token++
-		}
-		w.broken = w.broken || e.Outcome == demux.TimedOut
-	}
-	return effects
-}
-
-func TestRuleComesBeforeDeterminism(t *testing.T) {
+// Exact repetitions of a seed cannot expose what only another seed leaves behind.
+func TestPackageVariableIsFound(t *testing.T) {
+	var previous string // the options of the latest core
 	a := core.New(func(o demux.Options) (demux.Core, error) {
+		options := fmt.Sprint(o)
+		stale := previous != "" && previous != options
+		previous = options
 		m, err := demux.New(o)
-		return &worn{Core: m}, err
+		return &unruly{Core: m, stale: stale}, err
 	})
-	a.Cost = 100 // for few repetitions and little shrinking
-	total := run(sweep.Options{
-		Spec: sim.Spec{Scenario: "calm", Ops: 16}, Seeds: sweep.Range{To: 100}, Workers: 1, Adapter: a,
-	})
-	findings := sweep.Ranked(total.Findings)
-	require.Equal(t, "client-determinism", findings[len(findings)-1].Example.Property)
-	first := findings[0].Example
-	require.Equal(t, "match", first.Property)
-
-	// The recording is not misled by what earlier runs have left in the clients.
-	s := sweep.NewSession(a)
-	for range 2 {
-		_, res, err := replay.Record(s, first.Seed, sweep.ConfigOf(&first))
-		require.NoError(t, err)
-		require.Equal(t, first.Step, res.Step)
-	}
-
-	// Nor is the shrinker. Its small budget does not shorten every failure, so look for one that it does.
-	seedtest.Find(t, 300, "has a failure that shrinks", func(seed uint64) bool {
-		_, res := record(t, sweep.NewSession(a), seed, shortRun)
-		if !res.Fails() {
-			return false
-		}
-		file, _, err := replay.Record(s, seed, sweep.ConfigOf(&res))
-		require.NoError(t, err)
-		short, _, err := s.Shrink(t.Context(), file)
-		require.NoError(t, err)
-		_, fresh, _ := short.Replay(sweep.NewSession(a), sim.Config{})
-		require.True(t, short.Expects(fresh), "the shrunk run must also fail with new clients")
-		return short.Step < file.Step
-	})
+	spec := sim.Spec{Scenario: "calm", Ops: 8, Clients: 1}
+	res, err := sweep.NewSession(a).Run(1, sim.Config{Spec: spec, Repeat: true})
+	require.NoError(t, err)
+	require.Equal(t, "client-determinism", res.ID())
+	require.Contains(t, res.Evidence[0], "follows other simulations")
 }
 
 func TestSimulatorIsBlamed(t *testing.T) {
@@ -152,7 +112,9 @@ func TestSimulatorIsBlamed(t *testing.T) {
 	res, err := s.Run(1, sim.Config{Spec: shortRun})
 	require.NoError(t, err)
 	res.Hash++
-	require.Equal(t, sim.InternalError, s.CheckDeterminism(res).Verdict)
+	res, err = s.CheckDeterminism(res)
+	require.NoError(t, err)
+	require.Equal(t, sim.InternalError, res.Verdict)
 
 	// The clients cannot know that only the first run has callers who cancel.
 	fickle, cancel := *core.Default, true
@@ -184,13 +146,14 @@ func TestRepeatChangesNothingForCorrectClient(t *testing.T) {
 	}
 }
 
-// A client that is used again may fail because of any earlier seed, which no repetition has to hit.
+// Any earlier seed may have left state in a package variable, and no repetition has to run that seed.
 func TestViolationThatDoesNotRecurIsTheClients(t *testing.T) {
 	s := sweep.NewSession(nil)
 	res, err := s.Run(1, sim.Config{Spec: shortRun})
 	require.NoError(t, err)
 	res.Verdict, res.Property = sim.Violation, "recovers"
-	res = s.CheckDeterminism(res)
+	res, err = s.Reconcile(res, sim.Result{})
+	require.NoError(t, err)
 	require.Equal(t, "client-determinism:only-within-the-sweep", res.ID())
 	require.False(t, sweep.Reproducible(&res))
 }

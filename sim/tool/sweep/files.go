@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 )
@@ -19,7 +20,7 @@ const replayExt = ".replay"
 
 // A CommentFunc returns the comment for a replay file, given the result of its run. It must be safe for concurrent use.
 // Most callers use report.Comment.
-type CommentFunc func(*Session, *replay.File, *sim.Result) string
+type CommentFunc func(*Session, *replay.File, *sim.Result) (string, error)
 
 // A savedFile is a replay file that reproduces a failure.
 type savedFile struct {
@@ -29,9 +30,12 @@ type savedFile struct {
 	seedOnly bool
 }
 
-// Replay runs every replay file in the directory and saves the outcomes in the Result. Any other failure that turns up
-// along the way gets its own finding and replay file. If ctx is done, Replay skips the remaining files.
-func (s *Store) Replay(ctx context.Context) error {
+// replay runs every replay file in the directory and saves the outcomes in the Result. Any other failure that turns up
+// along the way gets its own finding and replay file. If ctx is done, replay skips the remaining files.
+func (s *store) replay(ctx context.Context) error {
+	if s == nil {
+		return nil
+	}
 	entries, err := os.ReadDir(s.path("."))
 	if err != nil {
 		return err
@@ -42,15 +46,15 @@ func (s *Store) Replay(ctx context.Context) error {
 		if filepath.Ext(e.Name()) != replayExt || ctx.Err() != nil {
 			continue
 		}
-		f, found := s.runFile(e.Name())
-		if err := s.session.Err(); err != nil {
+		f, found, err := s.runFile(e.Name())
+		if err != nil {
 			return limitInFile(err, s.path(e.Name()))
 		}
 		s.result.Replayed = append(s.result.Replayed, f)
 		for _, run := range found {
 			others = append(others, otherFailure{run, e.Name()})
 		}
-		if err := s.Save(); err != nil {
+		if err := s.save(); err != nil {
 			return err
 		}
 	}
@@ -69,36 +73,39 @@ func (s *Store) Replay(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.Save()
+	return s.save()
 }
 
 // runFile replays the named file. It returns the outcome as a Finding, along with any unrelated failures found during
 // the replay. A file that still reproduces its failure is added to s.files, so that the sweep does not save a second
 // file for the same failure.
-func (s *Store) runFile(name string) (f Finding, others []Recording) {
+func (s *store) runFile(name string) (f Finding, others []replay.Recording, err error) {
 	f = Finding{ID: name, ReplayFile: name, Replay: Unreadable}
 	f.Example.Verdict = sim.Unknown
 	file, err := replay.Load(s.path(name))
 	if err != nil {
 		f.Note = err.Error() + "; repair or delete it"
-		return f, nil
+		return f, nil, nil
 	}
 
 	session := s.session.fresh()
 	defer session.Close()
-	r := session.Replay(file, false)
+	r, err := session.Replay(file, false)
+	if err != nil {
+		return f, nil, err
+	}
 	f.Replay, f.Note, f.ReplayKnown = r.State, r.Why, r.Result.Known
-	if r.Why != "" { // Fuzzed runs took place, and any of them may have needed any entry.
+	if r.Fuzzed { // Any of the fuzzed runs may have needed any entry.
 		f.ReplayKnown = session.Known
 	}
 	switch err := Untestable(&r.Result); {
 	case err != nil:
 		f.Replay, f.Note = Unreadable, s.path(name)+": "+err.Error()
-		return f, nil
+		return f, nil, nil
 	case r.State == Unreadable:
 		f.Note = s.path(name) + ": " + r.Why + "; move it to the directory for that client"
 		f.Example.Spec = file.Spec
-		return f, nil
+		return f, nil, nil
 	case !r.State.Fails():
 		// Use the recorded failure as the example, since a passing result would not show what was fixed.
 		r.Result = sim.Result{Spec: file.Spec, Verdict: file.Verdict, Property: file.Property, Symptom: file.Symptom}
@@ -114,17 +121,17 @@ func (s *Store) runFile(name string) (f Finding, others []Recording) {
 	if r.Result.Verdict == sim.Pass { // There is no failure ID.
 		f.ID = name
 	}
-	return f, r.Others
+	return f, r.Others, nil
 }
 
 // An otherFailure is one of the [Replayed.Others] of the named replay file.
 type otherFailure struct {
-	Recording
+	replay.Recording
 	foundIn string
 }
 
 // saveOther adds a finding for a failure that was found while checking an earlier finding, and saves its run.
-func (s *Store) saveOther(other otherFailure) error {
+func (s *store) saveOther(other otherFailure) error {
 	f := Finding{ReplayFile: other.foundIn, ReplayKnown: s.session.Known, Replay: FailsDifferently}
 	f.Note = "found while checking an earlier finding"
 	f.setExample(&other.Result)
@@ -146,7 +153,7 @@ func (s *Store) saveOther(other otherFailure) error {
 
 // saveFindings makes sure that a replay file reproduces each of the seeds' findings, and stores its name in the
 // finding. A finding gets no file if it is a limit or is not [Reproducible].
-func (s *Store) saveFindings() error {
+func (s *store) saveFindings() error {
 	s.result.Findings = slices.Clone(s.result.Findings) // The running sweep owns the original.
 	findings := s.result.Findings
 	for i := range findings {
@@ -164,7 +171,7 @@ func (s *Store) saveFindings() error {
 }
 
 // link describes in f the file that reproduces it. If there is no such file, f.ReplayFile becomes empty.
-func (s *Store) link(f *Finding) {
+func (s *store) link(f *Finding) {
 	saved := s.files[f.ID]
 	if !exists(s.path(saved.name)) {
 		saved = savedFile{}
@@ -174,19 +181,22 @@ func (s *Store) link(f *Finding) {
 }
 
 // saveExample records f's example and saves it in a new file.
-func (s *Store) saveExample(f *Finding) error {
+func (s *store) saveExample(f *Finding) error {
 	// Claim the name first. If the sweep is killed just after writing the file, its continuation may still shrink it.
 	f.ReplayFile = s.newFileName(&f.Example)
 	if !slices.Contains(s.result.Written, f.ReplayFile) {
 		s.result.Written = append(s.result.Written, f.ReplayFile)
 	}
-	if err := s.Save(); err != nil {
+	if err := s.save(); err != nil {
 		return err
 	}
 
 	session := s.sessionFor(f)
 	defer session.Close()
-	run, note := recordExample(session, f)
+	run, note, err := recordExample(session, f)
+	if err != nil {
+		return err
+	}
 	if err := s.saveRun(session, f.ReplayFile, run, note); err != nil {
 		return err
 	}
@@ -196,23 +206,26 @@ func (s *Store) saveExample(f *Finding) error {
 }
 
 // sessionFor returns a new session for the runs of f's example. The caller must close it.
-func (s *Store) sessionFor(f *Finding) *Session {
+func (s *store) sessionFor(f *Finding) *Session {
 	session := s.session.fresh()
 	session.Known = f.Example.Known // The finding's command lists only these, and must shrink to the same run.
 	return session
 }
 
 // recordExample records f's example. If the file can hold only the seed, the note says why.
-func recordExample(session *Session, f *Finding) (run Recording, note string) {
+func recordExample(session *Session, f *Finding) (run replay.Recording, note string, err error) {
 	const consequence = ", so the file stores only its seed, which is valid only for this code"
-	file, res, _ := replay.Record(session, f.Example.Seed, ConfigOf(&f.Example)) // The Spec is valid.
+	run.File, run.Result, err = replay.Record(session, f.Example.Seed, ConfigOf(&f.Example))
 	switch {
-	case res.ID() != f.ID:
-		return Recording{f.Example, replay.OfSeed(&f.Example)}, "the recording ended with " + res.ID() + consequence
-	case file.Seeded:
-		return Recording{res, file}, "the run is too long to record" + consequence
+	case err != nil:
+		return run, "", err
+	case run.Result.ID() != f.ID:
+		note = "the recording ended with " + run.Result.ID() + consequence
+		run.File, run.Result = replay.OfSeed(&f.Example), f.Example
+	case run.File.Seeded:
+		note = "the run is too long to record" + consequence
 	}
-	return Recording{res, file}, ""
+	return run, note, nil
 }
 
 // newFileName returns an unused file name for failure r.
@@ -220,7 +233,7 @@ func recordExample(session *Session, f *Finding) (run Recording, note string) {
 // File names are derived from the failure ID, so a failure has the same file name in every directory. If the name is
 // taken by an older file that now passes, the new file gets a numeric suffix. We keep the older file because it may be
 // the only regression test for a different bug with the same ID.
-func (s *Store) newFileName(r *sim.Result) (name string) {
+func (s *store) newFileName(r *sim.Result) (name string) {
 	stem := fmt.Sprintf("%s-%08x", r.Property, crc32.ChecksumIEEE([]byte(r.ID())))
 	name = stem + replayExt
 	for number := 2; exists(s.path(name)); number++ {
@@ -229,13 +242,16 @@ func (s *Store) newFileName(r *sim.Result) (name string) {
 	return name
 }
 
-func (s *Store) path(name string) string { return filepath.Join(s.result.Dir, name) }
+func (s *store) path(name string) string { return filepath.Join(s.result.Dir, name) }
 
-// Shrink replaces the replay files that this sweep wrote with shrunk runs, working on up to the given number of
+// shrink replaces the replay files that this sweep wrote with shrunk runs, working on up to the given number of
 // findings concurrently. Call it once the sweep has run all its seeds. If ctx is done, the remaining files stay as they
 // are.
-func (s *Store) Shrink(ctx context.Context, workers int) error {
-	if err := s.Save(); err != nil { // Shrinking can take minutes.
+func (s *store) shrink(ctx context.Context, workers int) error {
+	if s == nil {
+		return nil
+	}
+	if err := s.save(); err != nil { // Shrinking can take minutes.
 		return err
 	}
 	var g errgroup.Group
@@ -250,24 +266,27 @@ func (s *Store) Shrink(ctx context.Context, workers int) error {
 
 // saveShrunk shrinks f's example, which may be simpler than the one that was first saved. The result replaces f's
 // replay file, unless it is longer or has no draws.
-func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
+func (s *store) saveShrunk(ctx context.Context, f *Finding) error {
 	old, err := replay.Load(s.path(f.ReplayFile))
 	if err != nil || ctx.Err() != nil { // If the user has deleted or damaged the file, leave it that way.
 		return nil
 	}
 	session := s.sessionFor(f)
 	defer session.Close()
-	run, _ := recordExample(session, f)
+	run, _, err := recordExample(session, f)
+	if err != nil {
+		return err
+	}
 
 	// Some runs, such as crashes, cannot be shrunk. Their recording may still be shorter than the file.
 	short, end, err := session.Shrink(ctx, run.File)
 	isShrunk := err == nil
 	if isShrunk {
-		run.File, run.Result, _ = short.Replay(session, sim.Config{}) // The comment must describe the shrunk run.
+		run = short
 	}
 	switch {
-	case session.Err() != nil:
-		return session.Err()
+	case host.Reached(err):
+		return err
 	case ctx.Err() != nil: // The finding's command would not shrink to the same run.
 		return nil
 	case run.Result.ID() != f.ID: // The client is nondeterministic.
@@ -287,12 +306,14 @@ func (s *Store) saveShrunk(ctx context.Context, f *Finding) error {
 }
 
 // saveRun saves a recorded run under the given name. The note, if any, ends the file's comment.
-func (s *Store) saveRun(session *Session, name string, run Recording, note string) error {
-	run.File.Locate(session)
-	run.File.Build = s.result.Build
-	run.File.Comment = s.comment(session, run.File, &run.Result) + note
-	if err := session.Err(); err != nil {
+func (s *store) saveRun(session *Session, name string, run replay.Recording, note string) error {
+	if err := run.File.Locate(session); err != nil {
 		return err
 	}
+	comment, err := s.comment(session, run.File, &run.Result)
+	if err != nil {
+		return err
+	}
+	run.File.Build, run.File.Comment = s.result.Build, comment+note
 	return s.whileLocked(func() error { return run.File.Save(s.path(name)) })
 }

@@ -1,7 +1,6 @@
 package sweep
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/property"
 	"ticketing/sim/simtest/seedtest"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 )
 
@@ -53,56 +53,51 @@ func slow(step func(demux.Core, demux.Time, *demux.Input) []demux.Effect) *adapt
 	return a
 }
 
-func noComment(*Session, *replay.File, *sim.Result) string { return "" }
+func noComment(*Session, *replay.File, *sim.Result) (string, error) { return "", nil }
 
 // planned returns a new sweep of the contended Spec into dir.
 func planned(dir string, seeds Range) *Result {
-	r := NewResult(contended, Flags{Seeds: seeds}, "")
-	r.Dir = dir
-	return r
+	return (&Plan{Spec: contended, Flags: Flags{Seeds: seeds}, Dir: dir}).newResult()
 }
 
-// begin opens a Store for r and begins the sweep.
-func (v version) begin(t *testing.T, r *Result) *Store {
-	s, err := OpenStore(r)
+// built returns v's client with a build that depends on its source.
+func (v version) built() *adapter.Adapter {
+	a := *v.client
+	a.Build = v.source
+	return &a
+}
+
+// begin opens a store for r and begins the sweep.
+func (v version) begin(t *testing.T, r *Result) *store {
+	s, err := openStore(r)
 	require.NoError(t, err)
-	t.Cleanup(func() { s.Close() })
-	r.Build = sim.Hash(v.source)
-	require.NoError(t, s.Begin(v.client, noComment))
+	t.Cleanup(func() { s.close() })
+	session := NewSession(v.built())
+	r.Build = session.Build()
+	require.NoError(t, s.begin(session, noComment))
 	return s
 }
 
-// sweep runs r and returns the findings in its result file. If ctx is done, the findings are not shrunk.
-func (v version) sweep(t *testing.T, ctx context.Context, r *Result) []Finding {
-	s := v.begin(t, r)
-	defer s.Close()
-	require.NoError(t, s.Replay(t.Context()))
-	_, err := Run(t.Context(), Options{
-		Spec: r.Spec, Known: r.Known, Seeds: r.Range(), Done: r.Sum, Workers: 1, Adapter: v.client,
-		Progress: func(total *Total) error {
-			r.Sum = total.Sum
-			return s.Checkpoint()
-		},
-	})
+// sweep runs a whole sweep of the contended Spec, and returns the findings in its result file.
+func (v version) sweep(t *testing.T, dir string, seeds Range, known spec.Known) []Finding {
+	r, err := PlanOf(dir, contended, Flags{Seeds: seeds}, Inputs{Client: v.built(), Known: known}).Run(t.Context())
 	require.NoError(t, err)
-	require.NoError(t, s.Shrink(ctx, 1))
-	r.Verdict = &Verdict{}
-	require.NoError(t, s.Save())
 
-	saved, err := ReadResult(r.Dir, s.number)
+	saved, err := ReadResult(dir, slices.Max(numbersIn(t, dir)))
 	require.NoError(t, err)
+	require.NotNil(t, saved.Verdict)
 	require.Equal(t, Findings(r), Findings(saved))
 	return Findings(saved)
 }
 
-func (v version) night(t *testing.T, ctx context.Context, dir string, seeds Range) []Finding {
-	return v.sweep(t, ctx, planned(dir, seeds))
+func (v version) night(t *testing.T, dir string, seeds Range) []Finding {
+	return v.sweep(t, dir, seeds, "")
 }
 
 // withFinding returns a directory in which busy has failed, and that finding.
 func withFinding(t *testing.T) (dir string, f Finding) {
 	dir = t.TempDir()
-	findings := busy.night(t, t.Context(), dir, Range{To: 10})
+	findings := busy.night(t, dir, Range{To: 10})
 	require.Len(t, findings, 1)
 	return dir, findings[0]
 }
@@ -123,13 +118,13 @@ func TestFindingFailsWhileItsFileDoes(t *testing.T) {
 		version
 		want ReplayState
 	}{{version{4, busy.client}, StillFails}, {correct, NotReproduced}, {version{5, busy.client}, StillFails}} {
-		findings := night.night(t, t.Context(), dir, Range{})
+		findings := night.night(t, dir, Range{})
 		require.Len(t, findings, 1)
 		require.Equal(t, night.want, findings[0].Replay)
 		require.Equal(t, night.want == StillFails, findings[0].Fails())
 	}
 
-	findings := tokenless.night(t, t.Context(), dir, Range{To: 5})
+	findings := tokenless.night(t, dir, Range{To: 5})
 	require.NotEqual(t, found.ID, findings[0].ID)
 	require.Equal(t, saved, load(t, found.ReplayFile), "another failure has replaced the file")
 }
@@ -142,10 +137,10 @@ func TestNewHitLeavesFileThatPasses(t *testing.T) {
 	require.NoError(t, old.Save(found.ReplayFile))
 
 	for source := range uint64(2) {
-		findings := version{4 + source, busy.client}.night(t, t.Context(), dir, Range{To: 10})
+		findings := version{4 + source, busy.client}.night(t, dir, Range{To: 10})
 		require.Len(t, findings, 1)
 		require.Equal(t, strings.TrimSuffix(found.ReplayFile, replayExt)+"-2"+replayExt, findings[0].ReplayFile)
-		require.Equal(t, StillFails, NewSession(busy.client).Replay(load(t, findings[0].ReplayFile), false).State)
+		require.Equal(t, StillFails, MustReplay(t, NewSession(busy.client), load(t, findings[0].ReplayFile)).State)
 		require.Equal(t, old, load(t, found.ReplayFile))
 	}
 }
@@ -153,7 +148,7 @@ func TestNewHitLeavesFileThatPasses(t *testing.T) {
 func TestDamagedFileIsNotOfferedForReplay(t *testing.T) {
 	dir, found := withFinding(t)
 	require.NoError(t, os.WriteFile(found.ReplayFile, []byte("junk\n"), 0o666))
-	findings := busy.night(t, t.Context(), dir, Range{To: 10})
+	findings := busy.night(t, dir, Range{To: 10})
 	require.Len(t, findings, 2)
 	require.False(t, load(t, findings[0].ReplayFile).Seeded)
 	require.Equal(t, Unreadable, findings[1].Replay)
@@ -168,19 +163,19 @@ func TestFindingGetsAFileHoweverManyHavePassed(t *testing.T) {
 	for number := 2; number <= 20; number++ {
 		require.NoError(t, fixed.Save(fmt.Sprint(stem, "-", number, replayExt)))
 	}
-	require.Equal(t, stem+"-21"+replayExt, busy.night(t, t.Context(), dir, Range{To: 10})[0].ReplayFile)
+	require.Equal(t, stem+"-21"+replayExt, busy.night(t, dir, Range{To: 10})[0].ReplayFile)
 }
 
 // checkpoint runs the seeds that s's sweep lacks up to the given one, and returns the only finding in its result file.
-func (v version) checkpoint(t *testing.T, s *Store, to uint64) Finding {
+func (v version) checkpoint(t *testing.T, s *store, to uint64) Finding {
 	r := s.result
 	total, err := Run(t.Context(), Options{
 		Spec: r.Spec, Seeds: Range{From: r.First, To: to}, Done: r.Sum, Workers: 1, Adapter: v.client,
 	})
 	require.NoError(t, err)
 	r.Sum = total.Sum
-	require.NoError(t, s.Checkpoint())
-	require.NoError(t, s.Save())
+	require.NoError(t, s.checkpoint())
+	require.NoError(t, s.save())
 
 	saved, err := ReadResult(r.Dir, s.number)
 	require.NoError(t, err)
@@ -206,7 +201,7 @@ func killed(t *testing.T) (r *Result, found Finding) {
 
 	r = planned(t.TempDir(), Range{From: first, To: first + 2})
 	s := busy.begin(t, r)
-	defer s.Close()
+	defer s.close()
 	return r, busy.checkpoint(t, s, first+1)
 }
 
@@ -215,10 +210,10 @@ func TestFindingIsRecordedOnceAndImmediately(t *testing.T) {
 	file := load(t, found.ReplayFile)
 	require.NotEmpty(t, file.Draws)
 	require.Equal(t, r.Build, file.Build)
-	require.Equal(t, StillFails, NewSession(busy.client).Replay(file, false).State)
+	require.Equal(t, StillFails, MustReplay(t, NewSession(busy.client), file).State)
 
 	s := busy.begin(t, planned(r.Dir, r.Flags.Seeds))
-	require.NoError(t, s.Replay(t.Context()))
+	require.NoError(t, s.replay(t.Context()))
 	simpler := busy.checkpoint(t, s, r.First+2)
 	require.Equal(t, r.First+1, simpler.Shown().Seed)
 	require.Equal(t, file, load(t, simpler.ReplayFile))
@@ -239,13 +234,13 @@ func TestOnlyTheContinuationShrinksAFile(t *testing.T) {
 			if c.isDeleted {
 				require.NoError(t, os.Remove(found.ReplayFile))
 			}
-			findings := c.night(t, t.Context(), r.Dir, r.Flags.Seeds)
+			findings := c.night(t, r.Dir, r.Flags.Seeds)
 			require.Equal(t, found.ReplayFile, findings[0].ReplayFile)
 			require.Equal(t, c.isShrunk, findings[0].Shrunk)
 
 			want := before
 			if c.isShrunk {
-				want = load(t, busy.night(t, t.Context(), t.TempDir(), r.Flags.Seeds)[0].ReplayFile)
+				want = load(t, busy.night(t, t.TempDir(), r.Flags.Seeds)[0].ReplayFile)
 				require.Less(t, want.Step, before.Step)
 			}
 			require.Equal(t, want, load(t, found.ReplayFile))
@@ -257,7 +252,7 @@ func TestOnlyTheContinuationShrinksAFile(t *testing.T) {
 func TestContinuationSavesAMissingFileFirst(t *testing.T) {
 	r, found := killed(t)
 	require.NoError(t, os.Remove(found.ReplayFile))
-	require.NoError(t, busy.begin(t, planned(r.Dir, r.Flags.Seeds)).Replay(t.Context()))
+	require.NoError(t, busy.begin(t, planned(r.Dir, r.Flags.Seeds)).replay(t.Context()))
 	require.NotEmpty(t, load(t, found.ReplayFile).Draws)
 }
 
@@ -266,7 +261,7 @@ func TestFileIsNeverReplacedByALongerRun(t *testing.T) {
 	short := load(t, found.ReplayFile)
 	short.Step = 1
 	require.NoError(t, short.Save(found.ReplayFile))
-	require.False(t, busy.night(t, t.Context(), r.Dir, r.Flags.Seeds)[0].Shrunk)
+	require.False(t, busy.night(t, r.Dir, r.Flags.Seeds)[0].Shrunk)
 	require.Equal(t, short, load(t, found.ReplayFile))
 }
 
@@ -289,7 +284,7 @@ func TestShrinkingNeverSavesAPass(t *testing.T) {
 	for n := int64(0); n == 0 || clientsLeft.Load() < 0; n++ {
 		require.NoError(t, os.WriteFile(found.ReplayFile, text, 0o666))
 		clientsLeft.Store(n)
-		require.NoError(t, s.Shrink(t.Context(), 1))
+		require.NoError(t, s.shrink(t.Context(), 1))
 		require.Equal(t, found.ID, load(t, found.ReplayFile).ID(), n)
 	}
 }
@@ -299,8 +294,8 @@ func saveResult(t *testing.T, res sim.Result) (f Finding, names []string) {
 	r := planned(t.TempDir(), Range{To: 1})
 	s := correct.begin(t, r)
 	r.addResult(&res)
-	require.NoError(t, s.Checkpoint())
-	require.NoError(t, s.Shrink(t.Context(), 1))
+	require.NoError(t, s.checkpoint())
+	require.NoError(t, s.shrink(t.Context(), 1))
 	names, _ = filepath.Glob(filepath.Join(r.Dir, "*"+replayExt))
 	return Findings(r)[0], names
 }
@@ -325,7 +320,8 @@ func TestFuzzedRunWithoutARecordingKeepsTheEarlierFile(t *testing.T) {
 	r := planned(t.TempDir(), Range{})
 	failure := sim.Result{Spec: contended, Verdict: sim.Violation, Property: "match"}
 	passing := &replay.File{Spec: contended, Verdict: sim.Pass}
-	require.NoError(t, correct.begin(t, r).saveOther(otherFailure{Recording{failure, passing}, "earlier.replay"}))
+	other := otherFailure{replay.Recording{Result: failure, File: passing}, "earlier.replay"}
+	require.NoError(t, correct.begin(t, r).saveOther(other))
 	require.True(t, r.Replayed[0].Fails())
 	require.Equal(t, "earlier.replay", r.Replayed[0].ReplayFile)
 }
@@ -360,40 +356,23 @@ func TestExampleNeedsNoFaultyServerIfPossible(t *testing.T) {
 	require.EqualValues(t, 2, sum.Findings[0].Runs)
 }
 
-// A failure that appears only after other runs has no replay file.
+// A failure that does not recur has no replay file.
 func TestFindingWithoutFileFailsOnlyItsOwnSweep(t *testing.T) {
-	leaky := core.New(func(o demux.Options) (demux.Core, error) {
-		m, err := demux.New(o)
-		return &aging{Core: m}, err
+	hasStruck := false
+	leaky := slow(func(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+		effects := m.Step(now, in)
+		for i := range effects {
+			if effects[i].Outcome == demux.Granted && !hasStruck {
+				effects[i].Token++
+				hasStruck = true
+			}
+		}
+		return effects
 	})
-	leaky.Cost = 1000 // for small batches
 	dir := t.TempDir()
-	findings := version{10, leaky}.night(t, t.Context(), dir, Range{To: 16})
+	findings := version{10, leaky}.night(t, dir, Range{To: 2})
 	require.Len(t, findings, 1)
 	require.Empty(t, findings[0].ReplayFile)
 
-	require.Empty(t, version{10, leaky}.night(t, t.Context(), dir, Range{To: 2})) // too short for the leak to show
-}
-
-// An aging core returns wrong tokens once it has been used for many runs.
-type aging struct {
-	demux.Core
-	resets int
-}
-
-func (a *aging) Reset(o demux.Options) {
-	a.Core.Reset(o)
-	a.resets++
-}
-
-func (a *aging) CopyFrom(src demux.Core) { a.Core.CopyFrom(src.(*aging).Core) }
-
-func (a *aging) Step(now demux.Time, in *demux.Input) []demux.Effect {
-	effects := a.Core.Step(now, in)
-	for i := range effects {
-		if a.resets > 12 && effects[i].Outcome == demux.Granted {
-			effects[i].Token++
-		}
-	}
-	return effects
+	require.Empty(t, version{10, leaky}.night(t, dir, Range{To: 2}))
 }

@@ -78,7 +78,6 @@ func abridge(r sim.Result) *sim.Result {
 
 	// Clear the fields that are not serialized, so that a sum is unchanged by a round trip through JSON.
 	r.Failure = nil
-	r.FailFast = false
 	r.Injected = fault.Set{}
 	r.Score = invariant.Score{}
 	return &r
@@ -128,8 +127,8 @@ func (s *Sum) NumFindings() (n int) {
 // server. Findings that no longer reproduce come last.
 //
 // Violations of the "client-determinism" property rank below other violations regardless of frequency, because they are
-// often a side effect. If a bug leaves stale state in a client, many later runs may be reported as nondeterministic. A
-// run that fails on its own is more useful for debugging.
+// often a side effect. If a bug leaves state in a package variable, many later runs may be reported as
+// nondeterministic. A run that fails on its own is more useful for debugging.
 func Ranked(findings []Finding) []Finding {
 	isDeterminism := func(f Finding) bool { return f.Example.Property == adapter.PropertyDeterminism }
 	return slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {

@@ -15,6 +15,8 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/host"
+	"ticketing/sim/property"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
@@ -35,30 +37,15 @@ func (c starved) Start(now trace.Time, s *adapter.Setup) error {
 
 func (c starved) CopyFrom(src adapter.Client) { c.Client.CopyFrom(src.(starved).Client) }
 
-// sweepInto runs or continues a whole sweep in dir.
-func sweepInto(t *testing.T, dir string, a *adapter.Adapter) (*sweep.Result, error) {
-	spec := contended
-	spec.Clients = 1
-	r := sweep.NewResult(spec, sweep.Flags{Seeds: sweep.Range{To: 3}}, "")
-	r.Dir = dir
-	store, err := sweep.OpenStore(r)
-	require.NoError(t, err)
-	defer store.Close()
-	require.NoError(t, store.Begin(a, report.Comment))
-	if err := store.Replay(t.Context()); err != nil {
-		return r, err
-	}
-	_, err = sweep.Run(t.Context(), sweep.Options{
-		Spec: r.Spec, Seeds: r.Range(), Done: r.Sum, Workers: 1, Adapter: a,
-		Progress: func(total *sweep.Total) error {
-			r.Sum = total.Sum
-			return store.Checkpoint()
-		},
-	})
-	if err == nil {
-		err = store.Shrink(t.Context(), 1)
-	}
-	require.NoError(t, store.Save())
+var oneClient = sim.Spec{Scenario: "capacity", Clients: 1, Callers: 8, Keys: 1, Ops: 64}
+
+// sweepInto runs or continues a whole sweep of three seeds in dir.
+func sweepInto(t *testing.T, dir string, first uint64, a *adapter.Adapter) (*sweep.Result, error) {
+	flags := sweep.Flags{Seeds: sweep.Range{From: first, To: first + 3}}
+	plan := sweep.PlanOf(dir, oneClient, flags, sweep.Inputs{Client: a})
+	plan.Comment = report.Comment
+	r, err := plan.Run(t.Context())
+	require.Equal(t, err == nil, r.Verdict != nil, "only a sweep without an error is finished")
 	return r, err
 }
 
@@ -66,6 +53,10 @@ func sweepInto(t *testing.T, dir string, a *adapter.Adapter) (*sweep.Result, err
 // sweep stops, and once it is continued, it leaves the same results and files as if nothing had happened.
 func TestLimitInAnyRunLeavesNoTrace(t *testing.T) {
 	buggy := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
+	first := seedtest.Find(t, 1000, "fails", func(seed uint64) bool {
+		_, res := record(t, sweep.NewSession(buggy), seed, oneClient)
+		return res.Fails()
+	})
 	for name, client := range map[string]*adapter.Adapter{"correct": core.Default, "buggy": buggy} {
 		var countdown atomic.Int64
 		a := *client
@@ -73,7 +64,7 @@ func TestLimitInAnyRunLeavesNoTrace(t *testing.T) {
 		a.New = func() adapter.Client { return starved{client.New().(*core.Client), &countdown} }
 		twice := func(dir string) (results []sim.Hash, files map[string]string, limits int) {
 			for len(results) < 2 { // The second sweep replays the findings of the first.
-				r, err := sweepInto(t, dir, &a)
+				r, err := sweepInto(t, dir, first, &a)
 				for _, f := range sweep.Findings(r) {
 					require.Equal(t, "buggy", name, f.ID)
 					require.Equal(t, sim.Violation, f.Example.Verdict, f.ID)
@@ -81,7 +72,7 @@ func TestLimitInAnyRunLeavesNoTrace(t *testing.T) {
 				}
 				if err != nil {
 					require.ErrorIs(t, err, host.Descriptors)
-					require.Regexp(t, `\(in (seed [0-2]|.*\.replay)\)$`, err)
+					require.Regexp(t, `\(in (seed \d+|.*\.replay)\)$`, err)
 					limits++
 					continue
 				}
@@ -100,24 +91,43 @@ func TestLimitInAnyRunLeavesNoTrace(t *testing.T) {
 			require.Equal(t, wantResults, results, "%s, start %d", name, n)
 			require.Equal(t, wantFiles, files, "%s, start %d", name, n)
 		}
-		require.Positive(t, stops) // Some starts only scramble a copied cluster, and their errors do not matter.
+		require.Positive(t, stops) // A restart in a discarded copy of the cluster stops nothing.
 		t.Log(name, starts, stops)
 	}
 }
 
-// Store.Replay would save every one of the other failures in a file.
+// An endless client ends every run as the step limit does.
+type endless struct{ adapter.Client }
+
+func (endless) Start(trace.Time, *adapter.Setup) error {
+	return &trace.Failure{Property: property.StepLimit}
+}
+
+// A sweep would save every one of the other failures in a file.
 func TestLimitAfterAnAcceptedFailureIsNotAnotherFailure(t *testing.T) {
+	a := *core.Default
+	a.New = func() adapter.Client { return endless{core.Default.New()} }
+	s := sweep.NewSession(&a)
+	s.Known = "match"
+
+	r := sweep.MustReplay(t, s, &replay.File{Spec: contended, Verdict: sim.Violation, Property: "match"})
+	require.Equal(t, sim.Unknown, r.Result.Verdict)
+	require.Equal(t, sweep.Accepted, r.State)
+	require.Empty(t, r.Others)
+}
+
+func TestLimitIsAnError(t *testing.T) {
 	var countdown atomic.Int64
 	countdown.Store(1)
 	a := *core.Default
 	a.New = func() adapter.Client { return starved{core.Default.New().(*core.Client), &countdown} }
 	s := sweep.NewSession(&a)
-	s.Known = "match"
 
-	r := s.Replay(&replay.File{Spec: contended, Verdict: sim.Violation, Property: "match"}, false)
-	require.Equal(t, sim.Unknown, r.Result.Verdict)
-	require.Equal(t, sweep.Accepted, r.State)
-	require.Empty(t, r.Others)
+	_, err := s.Run(1, sim.Config{Spec: contended})
+	require.ErrorIs(t, err, host.Descriptors)
+	res, err := s.Run(1, sim.Config{Spec: contended})
+	require.NoError(t, err, "the limit has passed")
+	require.Equal(t, sim.Pass, res.Verdict)
 }
 
 func replayFiles(t *testing.T, dir string) map[string]string {

@@ -77,31 +77,32 @@ func TestPreemptionIsFoundAgainByLocation(t *testing.T) {
 	var file *replay.File
 	seedtest.Find(t, 1000, "shows a race that is not found again by chance", func(seed uint64) bool {
 		file, _, _ = replay.Record(before, seed, config)
-		file.Locate(before)
+		require.NoError(t, file.Locate(before))
 		if !file.Fails() {
 			return false
 		}
 		// Fuzzed run 3 is the first that ignores the callers. The runs before it can hit the race only by chance.
-		why := renamed.Replay(file, false).Why
+		why := sweep.MustReplay(t, renamed, file).Why
 		return why != "" && !strings.Contains(why, "fuzzed run 1 ") && !strings.Contains(why, "fuzzed run 2 ")
 	})
 	require.Regexp(t, `\npreemption \d+ sync lock in step 1 1\ndraws\n`, string(file.Text()))
 	file, err := replay.Parse(file.Text())
 	require.NoError(t, err)
 
-	r := after.Replay(file, false)
+	r := sweep.MustReplay(t, after, file)
 	require.Equal(t, sweep.StillFails, r.State)
 	require.Equal(t, "the recorded run passes, but fuzzed run 1 does not", r.Why)
 	require.Equal(t, file.Step, r.Result.Step)
-	_, again, diverged := r.File.Replay(after, sim.Config{})
-	require.NoError(t, diverged, "the run that was found is an ordinary recording")
-	require.True(t, file.Expects(again))
+	again, err := r.File.Replay(after, sim.Config{})
+	require.NoError(t, err)
+	require.NoError(t, again.Diverged, "the run that was found is an ordinary recording")
+	require.True(t, file.Expects(again.Result))
 
-	r = renamed.Replay(file, false)
+	r = sweep.MustReplay(t, renamed, file)
 	require.Equal(t, sweep.StillFails, r.State)
 	require.Equal(t, file.Step, r.Result.Step)
 
-	r = racySession("step", "send", "lock").Replay(file, false)
+	r = sweep.MustReplay(t, racySession("step", "send", "lock"), file)
 	require.Equal(t, sweep.NotReproduced, r.State)
 	require.Regexp(t, `^none of \d+ fuzzed runs fails$`, r.Why)
 }

@@ -38,38 +38,30 @@ const (
 // the replay.
 func (s ReplayState) Fails() bool { return s == StillFails || s == FailsDifferently }
 
-// CanRun reports whether spec refers to the session's client. It returns false if s is nil.
+// CanRun reports whether spec refers to the session's client.
 func (s *Session) CanRun(spec sim.Spec) bool {
-	if s == nil {
-		return false
-	}
 	own, _ := s.runner.Spec(sim.Spec{}) // The zero Spec is valid.
 	return own.OnlyClient() == spec.OnlyClient()
 }
 
 // Replayed is the result of [Session.Replay].
 type Replayed struct {
-	State ReplayState `json:"state"`
-	Why   string      `json:"why,omitempty"` // explains State when it is not evident from Result
+	State  ReplayState `json:"state"`
+	Fuzzed bool        `json:"-"`             // the recorded run passed, and fuzzed runs followed
+	Why    string      `json:"why,omitempty"` // explains State when it is not evident from Result
 
 	// Recording is the most relevant run. If State is a failure, it is the run that failed. Otherwise it is Others[0],
 	// or the passing replay if Others is empty.
-	Recording
+	replay.Recording
 	// Others lists unrelated failures found during the replay, one run per failure ID.
-	Others []Recording `json:"others,omitempty"`
+	Others []replay.Recording `json:"others,omitempty"`
 }
 
 // Fails reports whether any run of the replay failed.
 func (r *Replayed) Fails() bool { return r.State.Fails() || len(r.Others) > 0 }
 
-func containsID(runs []Recording, id string) bool {
-	return slices.ContainsFunc(runs, func(run Recording) bool { return run.Result.ID() == id })
-}
-
-// A Recording pairs a run's result with the replay file that reproduces it.
-type Recording struct {
-	Result sim.Result   `json:"result"`
-	File   *replay.File `json:"-"`
+func containsID(runs []replay.Recording, id string) bool {
+	return slices.ContainsFunc(runs, func(run replay.Recording) bool { return run.Result.ID() == id })
 }
 
 // Replay runs f as a regression test. The repeat argument sets [sim.Config.Repeat] for the recorded run.
@@ -88,59 +80,76 @@ type Recording struct {
 // violates any property.
 //
 // Known violations fail neither the recorded run nor the fuzzed runs, even if f records one of them; see [Accepted].
-func (s *Session) Replay(f *replay.File, repeat bool) Replayed {
+func (s *Session) Replay(f *replay.File, repeat bool) (Replayed, error) {
 	_, err := s.runner.Spec(f.Spec)
 	if !s.CanRun(f.Spec) {
 		err = fmt.Errorf("recorded with the client %.200q", f.ClientName())
 	}
 	if err != nil {
-		notRun := Recording{sim.Result{Seed: f.Seed, Spec: f.Spec}, f}
-		return Replayed{State: Unreadable, Why: err.Error(), Recording: notRun}
+		notRun := replay.Recording{Result: sim.Result{Seed: f.Seed, Spec: f.Spec}, File: f}
+		return Replayed{State: Unreadable, Why: err.Error(), Recording: notRun}, nil
 	}
 
-	recorded, res, diverged := f.Replay(s, sim.Config{Repeat: repeat})
-	r := Replayed{State: Passes, Recording: Recording{res, recorded}}
-	switch {
-	case res.Fails() && f.Expects(res):
+	own, err := f.Replay(s, sim.Config{Repeat: repeat})
+	if err != nil {
+		return Replayed{}, err
+	}
+	r := Replayed{Recording: own}
+	switch res := &own.Result; {
+	case res.Fails() && f.Expects(*res):
 		r.State = StillFails
-		return r
 	case res.Fails() && s.Known.Accepts(f.ID()):
 		r.State = Accepted
 		if res.Verdict != sim.Unknown { // A limit after the accepted failure is not another bug.
-			r.Others = []Recording{r.Recording}
+			r.Others = []replay.Recording{own}
 		}
-		return r
 	case res.Fails():
 		r.State = FailsDifferently
-		return r
-	case !f.Fails() && diverged == nil:
-		return r // The run matches its recording exactly and still passes.
+	case !f.Fails() && own.Diverged == nil:
+		r.State = Passes // The run matches its recording exactly.
+	default:
+		return s.fuzz(f, own)
+	}
+	return r, nil
+}
+
+// fuzz returns the outcome of f's fuzzed runs, given that its own run passed.
+func (s *Session) fuzz(f *replay.File, own replay.Recording) (Replayed, error) {
+	x, err := s.newSearch(f, &own)
+	if err == nil {
+		err = x.run()
+	}
+	if err != nil {
+		return Replayed{}, err
 	}
 
-	search := s.newSearch(f, &r, diverged)
-	if failure := search.run(); failure != nil {
-		failure.Others = search.others
-		return *failure
+	r := Replayed{State: Passes, Fuzzed: true, Recording: own, Others: x.others}
+	if x.failure != nil {
+		r.State, r.Recording = FailsDifferently, *x.failure
+		if f.Expects(r.Result) {
+			r.State = StillFails
+		}
+		r.Why = fmt.Sprintf("the recorded run passes, but fuzzed run %d does not", x.failedRun)
+		return r, nil
 	}
-
-	if r.Others = search.others; len(r.Others) > 0 {
+	if len(r.Others) > 0 {
 		r.Recording = r.Others[0]
 	}
 	if s.Known.Accepts(f.ID()) {
 		r.State = Accepted
-		return r
+		return r, nil
 	}
-	r.Why = search.note()
 	if f.Fails() {
 		r.State = NotReproduced
 	}
+	r.Why = x.note()
 	if f.Seeded {
 		r.Why = "the file holds only a seed, which may produce a different run on this build; " + r.Why
 	}
-	if lost := f.LostDraws(recorded); len(lost) > 0 {
+	if lost := f.LostDraws(own.File); len(lost) > 0 {
 		r.Why += "; the simulator no longer draws " + strings.Join(lost, ", ")
 	}
-	return r
+	return r, nil
 }
 
 // Limits on fuzzing a single file. Budgets are in steps rather than time, so every machine performs the same runs.
@@ -167,18 +176,23 @@ type search struct {
 	steps   int64 // steps charged to the budget so far
 	crashes int   // number of runs that crashed or hung
 
-	others []Recording // see Replayed.Others
+	others    []replay.Recording // see Replayed.Others
+	failure   *replay.Recording  // the latest run that satisfies failsFile, or nil
+	failedRun int                // the number of that run
 }
 
-// newSearch returns a search for f, given the outcome of replaying f and the error from [replay.File.Replay].
-func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *search {
+// newSearch returns a search for f, given the replay of its own run.
+func (s *Session) newSearch(f *replay.File, own *replay.Recording) (*search, error) {
 	kept := own.File.Draws
 	if f.Seeded {
 		// The file contains only a seed, which may produce a different run on this build. Reuse only the initial draws,
 		// which choose the scenario's settings and are the least likely to have changed.
-		start, _, _ := replay.Record(s, f.Seed, sim.Config{Spec: f.Spec, StepsMax: 1}) // The Spec is valid.
+		start, _, err := replay.Record(s, f.Seed, sim.Config{Spec: f.Spec, StepsMax: 1})
+		if err != nil {
+			return nil, err
+		}
 		kept = start.Draws[:choice.ScenarioDraws(start.Draws)]
-	} else if d, ok := errors.AsType[*choice.Divergence](diverged); ok {
+	} else if d, ok := errors.AsType[*choice.Divergence](own.Diverged); ok {
 		beforeDivergence := min(d.Made, len(kept))
 		kept = kept[:max(choice.ScenarioDraws(kept), beforeDivergence)]
 	}
@@ -187,42 +201,54 @@ func (s *Session) newSearch(f *replay.File, own *Replayed, diverged error) *sear
 	if !f.Fails() { // There is no failing step, so use the length of the run.
 		steps = own.Result.Steps
 	}
-	return &search{session: s, file: f, kept: kept, stepsMax: 2*steps + fuzzedStepsMargin}
+	return &search{session: s, file: f, kept: kept, stepsMax: 2*steps + fuzzedStepsMargin}, nil
 }
 
-// run fuzzes the replay file and returns a failure that satisfies failsFile. It returns nil if it finds none within the
-// budget.
-func (x *search) run() (failure *Replayed) {
+// run fuzzes the replay file until it has recorded a failure that satisfies failsFile, or has spent its budget.
+func (x *search) run() error {
 	for x.hasBudget() {
 		x.runs++
 		seed, c := x.fuzzedRun(x.runs)
-		res, _ := x.session.Run(seed, c) // Cannot fail: the Spec was already validated.
-
-		steps := x.session.runner.StartSteps() + res.Steps // Charge for setup as well.
-		if c.Repeat {
-			steps *= repetitionsCost
+		res, err := x.session.Run(seed, c)
+		if err != nil {
+			return err
 		}
-		x.steps += steps
+		x.charge(&res, c.Repeat)
 
-		switch {
-		case !res.Fails():
-		case res.Verdict == sim.Unknown: // A limit is not a bug. Usually the run went far past the recorded failure.
-		case x.failsFile(&res):
-			run := x.record(res, c.Source)
-			failure = x.failure(run)
-			// Keep searching if the recording does not reproduce the failure. This can happen when a Locator forced the
-			// preemptions, because a replay uses only the recorded draws.
-			if _, steered := c.Source.(*cluster.Locator); !steered || run.File.Expects(res) {
-				return failure
-			}
-		case !containsID(x.others, res.ID()):
-			x.others = append(x.others, x.record(res, c.Source))
+		// A limit is not a bug. Usually the run went far past the recorded failure.
+		isBug := res.Fails() && res.Verdict != sim.Unknown
+		isOther := !x.failsFile(&res)
+		if !isBug || isOther && containsID(x.others, res.ID()) {
+			continue
 		}
-		if res.Crashed() {
-			x.crashes++
+		run, err := x.record(res, c.Source)
+		if err != nil {
+			return err
+		}
+		if isOther {
+			x.others = append(x.others, run)
+			continue
+		}
+		x.failure, x.failedRun = &run, x.runs
+		// Keep searching if the recording does not reproduce the failure. This can happen when a Locator forced the
+		// preemptions, because a replay uses only the recorded draws.
+		if _, steered := c.Source.(*cluster.Locator); !steered || run.File.Expects(res) {
+			break
 		}
 	}
-	return failure
+	return nil
+}
+
+// charge deducts a fuzzed run from the budget.
+func (x *search) charge(res *sim.Result, repeated bool) {
+	steps := x.session.runner.StartSteps() + res.Steps
+	if repeated {
+		steps *= repetitionsCost
+	}
+	x.steps += steps
+	if res.Crashed() {
+		x.crashes++
+	}
 }
 
 // failsFile reports whether a fuzzed run's failure should cause the file to fail.
@@ -259,7 +285,7 @@ func (x *search) hasBudget() bool {
 // Shorter prefixes help because we may detect a divergence late: we compare only the labels of draws, and many draws
 // share a label. By the end of x.kept, the run may already have missed its chance to trigger the bug.
 func (x *search) fuzzedRun(number int) (seed uint64, c sim.Config) {
-	c = sim.Config{Spec: x.file.Spec, StepsMax: x.stepsMax, FailFast: true, NewClients: true}
+	c = sim.Config{Spec: x.file.Spec, StepsMax: x.stepsMax, FailFast: true}
 	c.Repeat = property.NeedsRepeat(x.file.Property)
 
 	// For a seed-only file, try a new seed on every third run, because the original seed may now generate different
@@ -319,26 +345,19 @@ func (x *search) preemptionSource(branch *choice.Branch, number int) *cluster.Lo
 }
 
 // record repeats the latest fuzzed run to record it. res is its result, and source supplied its draws.
-func (x *search) record(res sim.Result, source choice.Source) Recording {
+func (x *search) record(res sim.Result, source choice.Source) (replay.Recording, error) {
 	seed, c := x.fuzzedRun(x.runs)
 	if locator, ok := source.(*cluster.Locator); ok {
 		var found choice.Replay
 		found.Reset(locator.Draws)
 		c.Source = &found
 	}
-	file, _, _ := replay.Record(x.session, seed, c) // Cannot fail: the Spec was already validated.
-	file.ShrunkFrom, res.ShrunkFrom = x.file.ShrunkFrom, x.file.ShrunkFrom
-	return Recording{res, file}
-}
-
-// failure returns the outcome to report when the latest fuzzed run causes the file to fail.
-func (x *search) failure(run Recording) *Replayed {
-	r := &Replayed{State: StillFails, Recording: run}
-	r.Why = fmt.Sprintf("the recorded run passes, but fuzzed run %d does not", x.runs)
-	if !x.file.Expects(run.Result) {
-		r.State = FailsDifferently
+	file, _, err := replay.Record(x.session, seed, c)
+	if err != nil {
+		return replay.Recording{}, err
 	}
-	return r
+	file.ShrunkFrom, res.ShrunkFrom = x.file.ShrunkFrom, x.file.ShrunkFrom
+	return replay.Recording{Result: res, File: file}, nil
 }
 
 // note summarizes a search that did not cause the file to fail.

@@ -31,6 +31,10 @@ type Result struct {
 	Verdict *Verdict      `json:"verdict,omitempty"` // nil if the sweep is unfinished
 	Elapsed time.Duration `json:"elapsed_ns"`        // time spent running seeds
 
+	// Stopped is why the sweep finished with seeds remaining, if it did. It wraps [ErrFindingsMax], [ErrCrashesMax],
+	// [ErrWorker] or [ErrDriver], or comes from the directory.
+	Stopped error `json:"-"`
+
 	// Total covers the seeds that have finished, and Replayed holds the outcomes of the directory's replay files. In
 	// both, the names of replay files are relative to Dir.
 	Total
@@ -59,14 +63,20 @@ type Verdict struct {
 // randomSeedsEnd bounds the seeds of a sweep with a random start, because JSON tools round larger numbers.
 const randomSeedsEnd = 1 << 53
 
-// NewResult returns the Result of a sweep that is about to begin. The caller sets its Known and Code.
-func NewResult(s sim.Spec, flags Flags, night string) *Result {
-	r := &Result{Night: night, Flags: flags, Began: time.Now().UTC()}
-	r.Total = Total{Spec: s, First: flags.Shard.Of(flags.Seeds).From}
-	if flags.Random {
+// newResult returns the Result of a sweep that is about to begin, without its Known and Code.
+func (p *Plan) newResult() *Result {
+	r := &Result{Dir: p.Dir, Night: p.Night, Flags: p.Flags, Began: time.Now().UTC()}
+	r.Total = Total{Spec: p.Spec, First: p.Flags.Shard.Of(p.Flags.Seeds).From}
+	if p.Flags.Random {
 		r.First = rand.Uint64N(randomSeedsEnd / 2)
 	}
 	return r
+}
+
+// TimeLeft returns how much longer the sweep may start new seeds, or 0 if it has no time limit. Even if the time is up,
+// it allows a retry of the next batch, because an error in that batch may be why the sweep is unfinished.
+func (r *Result) TimeLeft() time.Duration {
+	return max(r.Flags.For-r.Elapsed, min(r.Flags.For, time.Second))
 }
 
 // Name returns the Spec's label, followed by the shard if there is one.

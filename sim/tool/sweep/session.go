@@ -75,7 +75,8 @@ func Debuggable(a *adapter.Adapter) *adapter.Adapter {
 }
 
 // A Session runs, replays and shrinks individual simulations. Unlike a [sim.Runner], it reports a panic or crash as a
-// failing result, so the caller learns which seed caused it. A Session is not safe for concurrent use.
+// failing result, so the caller learns which seed caused it. If the host or the simulator runs out of a resource, the
+// method returns an error that wraps a host.Limit. A Session is not safe for concurrent use.
 type Session struct {
 	// Known lists the violations that do not fail the session's runs. It replaces [sim.Config.Known] in every run.
 	Known spec.Known
@@ -93,16 +94,10 @@ func NewSession(a *adapter.Adapter) *Session {
 	return &Session{runner: worker.NewRunner(cmp.Or(a, core.Default))}
 }
 
-// fresh returns a new session with the same client and known list, which s's earlier runs cannot affect. It
-// shares [Session.Err] with s.
+// fresh returns a new session with the same client and known list, which s's earlier runs cannot affect.
 func (s *Session) fresh() *Session {
-	return &Session{Known: s.Known, runner: s.runner.Fresh()}
+	return &Session{Known: s.Known, runner: worker.NewRunner(s.runner.Adapter)}
 }
-
-// Err returns an error that wraps a host.Limit if the host or the simulator ran out of a resource during one of the
-// session's runs. That run and all later ones end with the verdict [sim.Unknown]. Check Err before using the outcome of
-// a replay, a shrink or a comparison of runs, which would otherwise blame the client.
-func (s *Session) Err() error { return s.runner.Err() }
 
 // Close stops the worker process and releases the clients' resources. A later run recreates them.
 func (s *Session) Close() error { return s.runner.Close() }
@@ -118,8 +113,8 @@ func (s *Session) shrinkSteps() int { return cmp.Or(s.runner.Adapter.ShrinkSteps
 // divide by slowdown/4.
 func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.slowdown()/4)) }
 
-// Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid. Panics, crashes and
-// untestable clients are reported as failing results.
+// Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid or the run reaches a
+// host.Limit. Panics, crashes and untestable clients are reported as failing results.
 //
 // If the adapter comes from [Isolate], the simulation runs in a worker process, and c.Source must be nil or a type that
 // choice.TakeSnapshot supports. c.Source and the callbacks in c are still called in this process, but the calls lag

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/client/demux"
+	"ticketing/client/demux/demuxtest"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
@@ -50,17 +52,50 @@ func TestFailureIsShrunkAndExplained(t *testing.T) {
 	long := failing(t, s)
 	short, _, err := s.Shrink(context.Background(), long)
 	require.NoError(t, err)
-	require.Less(t, short.Step, long.Step)
-	require.Equal(t, long.Property, short.Property)
-	require.Equal(t, long.Symptom, short.Symptom)
-	require.Contains(t, timeline.Of(s, short).Text(), "0.000000  ")
+	require.Less(t, short.File.Step, long.Step)
+	require.Equal(t, long.Property, short.File.Property)
+	require.Equal(t, long.Symptom, short.File.Symptom)
+	events, err := timeline.Of(s, short.File)
+	require.NoError(t, err)
+	require.Contains(t, events.Text(), "0.000000  ")
 
 	canceled, cancel := context.WithCancel(context.Background())
 	cancel()
 	same, end, err := s.Shrink(canceled, long)
 	require.NoError(t, err)
 	require.Equal(t, sweep.Interrupted, end)
-	require.Equal(t, long.Step, same.Step)
+	require.Equal(t, long.Step, same.File.Step)
+}
+
+// A client can leave state in a package variable that makes a later, shorter run fail.
+func TestShrinkKeepsTheOriginalIfTheShorterRunPassesAlone(t *testing.T) {
+	grants := 0 // in this process
+	leaky := core.New(demuxtest.New(func(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+		effects := m.Step(now, in)
+		for i := range effects {
+			if effects[i].Outcome != demux.Granted {
+				continue
+			}
+			if grants++; grants >= 3 {
+				effects[i].Token++
+			}
+		}
+		return effects
+	}))
+	s := frugal(sweep.Isolate(leaky, "-test.run=^"+t.Name()+"$"))
+	defer s.Close()
+
+	seedtest.Find(t, 100, "shrinks to a run that passes alone", func(seed uint64) bool {
+		s.Close() // Start each job in a new process.
+		long, res := record(t, s, seed, sim.Spec{Scenario: "calm", Ops: 16, Clients: 1, Callers: 1})
+		if !res.Fails() {
+			return false
+		}
+		s.Close()
+		run, end, err := s.Shrink(t.Context(), long)
+		require.NoError(t, err)
+		return end == sweep.Unconfirmed && slices.Equal(long.Draws, run.File.Draws)
+	})
 }
 
 func TestShrinkRejectsPassingRun(t *testing.T) {
@@ -74,21 +109,22 @@ func TestReplayStates(t *testing.T) {
 	correct, buggy := frugal(core.Default), frugal(buggy)
 	bad := failing(t, buggy)
 	good, _ := record(t, correct, bad.Seed, contended)
-	require.Equal(t, sweep.StillFails, buggy.Replay(bad, false).State)
-	require.Equal(t, sweep.NotReproduced, correct.Replay(bad, false).State)
-	require.Equal(t, sweep.Passes, correct.Replay(good, false).State)
-	require.Equal(t, sweep.FailsDifferently, buggy.Replay(good, false).State)
+	require.Equal(t, sweep.StillFails, sweep.MustReplay(t, buggy, bad).State)
+	require.Equal(t, sweep.NotReproduced, sweep.MustReplay(t, correct, bad).State)
+	require.Equal(t, sweep.Passes, sweep.MustReplay(t, correct, good).State)
+	require.Equal(t, sweep.FailsDifferently, sweep.MustReplay(t, buggy, good).State)
 
 	var file *replay.File
 	seedtest.Find(t, 1000, "breaks an assumption", func(seed uint64) bool {
 		file, _ = record(t, correct, seed, sim.Spec{Scenario: "token-from-backup"})
 		return file.Verdict == sim.Assumption
 	})
-	require.Equal(t, sweep.Passes, correct.Replay(file, false).State, "the scenario breaks this assumption on purpose")
+	require.Equal(t, sweep.Passes, sweep.MustReplay(t, correct, file).State,
+		"the scenario breaks this assumption on purpose")
 
 	other := *bad
 	other.Symptom = "another one"
-	require.Equal(t, sweep.FailsDifferently, buggy.Replay(&other, false).State)
+	require.Equal(t, sweep.FailsDifferently, sweep.MustReplay(t, buggy, &other).State)
 }
 
 // usuallyFails reports whether nearly every run with the scenario settings of file fails like file, and about as soon.
@@ -115,33 +151,35 @@ func TestFuzzedRunsFindBugThatHasMoved(t *testing.T) {
 	seedtest.Find(t, 1000, "usually fails, but passes once its recording is cut", func(seed uint64) bool {
 		file, _ = record(t, buggy, seed, contended)
 		file.Draws = append(file.Draws[:choice.ScenarioDraws(file.Draws)], choice.Draw{})
-		_, own, _ := file.Replay(buggy, sim.Config{})
-		return file.Verdict == sim.Violation && own.Verdict == sim.Pass && usuallyFails(t, buggy, file)
+		own, err := file.Replay(buggy, sim.Config{})
+		require.NoError(t, err)
+		return file.Verdict == sim.Violation && own.Result.Verdict == sim.Pass && usuallyFails(t, buggy, file)
 	})
 
-	r := buggy.Replay(file, false)
+	r := sweep.MustReplay(t, buggy, file)
 	require.Equal(t, sweep.StillFails, r.State)
 	require.Equal(t, file.Property, r.Result.Property)
-	require.Equal(t, r, buggy.Replay(file, false), "the fuzzed runs are the same every time")
-	_, again, diverged := r.File.Replay(buggy, sim.Config{})
-	require.NoError(t, diverged)
-	require.Equal(t, r.Result, again)
+	require.Equal(t, r, sweep.MustReplay(t, buggy, file), "the fuzzed runs are the same every time")
+	again, err := r.File.Replay(buggy, sim.Config{})
+	require.NoError(t, err)
+	require.NoError(t, again.Diverged)
+	require.Equal(t, r.Result, again.Result)
 
 	other := *file
 	other.Symptom = "another-one"
-	r = buggy.Replay(&other, false)
+	r = sweep.MustReplay(t, buggy, &other)
 	require.Equal(t, sweep.NotReproduced, r.State, "a fuzzed run counts only with the ID of the file")
 	require.Regexp(t, `^none of \d+ fuzzed runs fails with its ID, but some fail in another way`, r.Why)
 	require.True(t, r.Fails())
-	require.True(t, slices.ContainsFunc(r.Others, func(o sweep.Recording) bool {
+	require.True(t, slices.ContainsFunc(r.Others, func(o replay.Recording) bool {
 		return o.Result.Property == file.Property
 	}))
 
 	other.Verdict, other.Property = sim.Pass, ""
-	require.Equal(t, sweep.FailsDifferently, buggy.Replay(&other, false).State, "this file has no property")
+	require.Equal(t, sweep.FailsDifferently, sweep.MustReplay(t, buggy, &other).State, "this file has no property")
 
 	file.Draws = slices.Insert(file.Draws, 0, choice.Draw{Name: "scenario.gone", N: 2, Value: 1})
-	r = correct.Replay(file, false)
+	r = sweep.MustReplay(t, correct, file)
 	require.Equal(t, sweep.NotReproduced, r.State)
 	require.Regexp(t, `^none of \d+ fuzzed runs fails; the simulator no longer draws scenario.gone$`, r.Why)
 }
@@ -150,15 +188,15 @@ func TestSeedThatPassesIsNotFixed(t *testing.T) {
 	correct, buggy := frugal(core.Default), frugal(buggy)
 	file := failing(t, buggy)
 	file.Seeded, file.Draws = true, nil
-	require.Equal(t, sweep.StillFails, buggy.Replay(file, false).State)
-	require.Equal(t, sweep.NotReproduced, correct.Replay(file, false).State)
+	require.Equal(t, sweep.StillFails, sweep.MustReplay(t, buggy, file).State)
+	require.Equal(t, sweep.NotReproduced, sweep.MustReplay(t, correct, file).State)
 
 	// On another build the seed names another run. Here that is imitated with another seed, which passes.
 	file.Seed = seedtest.Find(t, 1000, "passes despite the bug", func(seed uint64) bool {
 		_, res := record(t, buggy, seed, contended)
 		return res.Verdict == sim.Pass
 	})
-	require.Equal(t, sweep.StillFails, buggy.Replay(file, false).State)
+	require.Equal(t, sweep.StillFails, sweep.MustReplay(t, buggy, file).State)
 }
 
 // buggySimulator returns an adapter that panics while the parameters of a run are drawn, outside any client.
@@ -188,7 +226,7 @@ func TestSimulatorPanicIsReplayable(t *testing.T) {
 
 		again, err := replay.Parse(file.Text())
 		require.NoError(t, err)
-		require.Equal(t, sweep.StillFails, s.Replay(again, false).State)
+		require.Equal(t, sweep.StillFails, sweep.MustReplay(t, s, again).State)
 	}
 }
 
@@ -200,8 +238,8 @@ func TestSessionsOfOtherClients(t *testing.T) {
 
 	file, _ := record(t, theirs, 1, contended)
 	require.Contains(t, string(file.Text()), "\nclient ./guest\n")
-	require.Equal(t, sweep.Passes, theirs.Replay(file, false).State)
-	require.Equal(t, sweep.Unreadable, ours.Replay(file, false).State)
+	require.Equal(t, sweep.Passes, sweep.MustReplay(t, theirs, file).State)
+	require.Equal(t, sweep.Unreadable, sweep.MustReplay(t, ours, file).State)
 }
 
 func TestInvalidConfigIsAnError(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
+	"ticketing/sim/tool/internal/shrink"
 	"ticketing/sim/tool/internal/worker"
 	"ticketing/sim/tool/replay"
 )
@@ -22,6 +23,7 @@ const (
 	OutOfBudget      ShrinkEnd = "out of budget"     // see Session.ShrinkEffort
 	Interrupted      ShrinkEnd = "interrupted"       // the context was done
 	CandidateCrashed ShrinkEnd = "candidate crashed" // a candidate run crashed or hung the worker process
+	Unconfirmed      ShrinkEnd = "unconfirmed"       // the shorter run did not recur, so the original is kept
 )
 
 // Note returns a one-sentence message that tells ticketsim users why shrinking stopped early, or "" if it ran to
@@ -35,6 +37,9 @@ func (e ShrinkEnd) Note(effort int) string {
 		return "the shrinker was stopped early, so there may be a shorter run"
 	case CandidateCrashed:
 		return "the shrinker stopped because a candidate run crashed or hung, so there may be a shorter run"
+	case Unconfirmed:
+		return "this run is not shrunk: the shorter run did not repeat its failure in isolation, " +
+			"so look for a package variable or nondeterminism"
 	}
 	return ""
 }
@@ -42,13 +47,14 @@ func (e ShrinkEnd) Note(effort int) string {
 // Shrink searches for a simpler run that fails the same way as f. A simpler run has fewer steps and fewer kinds of
 // fault. The result is never longer than f. It may have other faults and another scenario (see
 // [replay.File.ShrunkFrom]), but its server never forges a reply or breaks an assumption in a way that f's did not. If
-// ctx is done or the step budget runs out, Shrink returns the simplest failing run found so far.
+// ctx is done or the step budget runs out, Shrink returns the simplest failing run found so far. If that run does not
+// recur in a new session, Shrink returns f's own run and [Unconfirmed].
 //
 // Only reproducible violations of a client property or server assumption can be shrunk. For anything else, including
-// crashes, hangs and seed-only files, Shrink returns f and an error.
-func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.File, end ShrinkEnd, err error) {
+// crashes, hangs and seed-only files, Shrink returns an error.
+func (s *Session) Shrink(ctx context.Context, f *replay.File) (short replay.Recording, end ShrinkEnd, err error) {
 	if err := checkShrinkable(f); err != nil {
-		return f, "", err
+		return replay.Recording{}, "", err
 	}
 
 	candidate := *f
@@ -65,10 +71,10 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		if s.Progress != nil {
 			s.Progress(uint64(p.Steps), uint64(budget))
 		}
-		return ctx.Err() == nil && s.Err() == nil
+		return ctx.Err() == nil
 	})
 	if err != nil {
-		return f, "", err
+		return replay.Recording{}, "", err
 	}
 
 	candidate.ShrunkFrom = cmp.Or(f.ShrunkFrom, f.Scenario)
@@ -76,15 +82,18 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		candidate.ShrunkFrom = ""
 	}
 
-	// Confirm on a new runner: a client that keeps state in a package variable may fail only after other runs.
-	fresh := s.fresh()
-	defer fresh.Close()
-	short, res, diverged := candidate.Replay(fresh, sim.Config{})
-	if diverged != nil || !f.Expects(res) {
-		return f, "", errors.New("the failure does not recur in isolation, so it cannot be shrunk")
+	// A client that keeps state in a package variable may fail only after other runs.
+	short, err = s.replayAlone(&candidate)
+	isUnconfirmed := errors.Is(err, shrink.ErrPasses)
+	if isUnconfirmed {
+		short, err = s.replayAlone(f)
 	}
 
 	switch {
+	case err != nil:
+		return replay.Recording{}, "", err
+	case isUnconfirmed:
+		return short, Unconfirmed, nil
 	case last.Minimal:
 		return short, Minimal, nil
 	case ctx.Err() != nil:
@@ -93,6 +102,17 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short *replay.Fil
 		return short, OutOfBudget, nil
 	}
 	return short, CandidateCrashed, nil
+}
+
+// replayAlone replays f in a new session. It returns [shrink.ErrPasses] unless the run is exact and fails as recorded.
+func (s *Session) replayAlone(f *replay.File) (replay.Recording, error) {
+	fresh := s.fresh()
+	defer fresh.Close()
+	run, err := f.Replay(fresh, sim.Config{})
+	if err == nil && (run.Diverged != nil || !f.Expects(run.Result)) {
+		err = shrink.ErrPasses
+	}
+	return run, err
 }
 
 // checkShrinkable returns an error explaining why f cannot be shrunk, or nil if shrinking is worth trying.

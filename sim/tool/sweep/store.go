@@ -13,7 +13,6 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"ticketing/sim/adapter"
 	"ticketing/sim/tool/output"
 )
 
@@ -22,22 +21,12 @@ const (
 	saveInterval = 2 * time.Second // how much work a killed sweep can lose, apart from its running batches
 )
 
-// A Store keeps one sweep's [Result] current in a directory. Files are replaced atomically, except on Windows.
-//
-//	DIR/NAME.replay      one file for each finding
-//	DIR/sweeps/N.json    one result file for each of the latest hundred sweeps
-//
-// Replay files act as regression tests, like the corpus of go test -fuzz. They are all that carries over from one sweep
-// to the next. A finding's file has its draws from the start, and [Store.Shrink] may replace it with a shorter run. No
-// later sweep modifies or removes it.
-//
-// To run a sweep with a Store, call [OpenStore], [Store.Begin] and [Store.Replay]. Then call [Run], copying its
-// progress to the Result and calling [Store.Checkpoint]. Finally, call [Store.Shrink], set the Result's Verdict and
-// call [Store.Save]. A Store is not safe for concurrent use.
-type Store struct {
+// A store keeps one sweep's [Result] current in its directory; see [Plan]. A nil store belongs to a sweep without a
+// directory, and does nothing. A store is not safe for concurrent use.
+type store struct {
 	result     *Result
 	number     int     // of the result file
-	unfinished *Result // the sweep in that file, if Begin may continue it
+	unfinished *Result // the sweep in that file, if begin may continue it
 	lock       *flock.Flock
 
 	session *Session // never runs; every file gets a fresh copy
@@ -48,21 +37,18 @@ type Store struct {
 	savedFailures int       // the number of findings and new violations at savedAt
 }
 
-// OpenStore creates and locks r.Dir, and writes a result file for r, a new sweep. If another process holds the lock,
-// the error identifies that process.
-//
-// Call OpenStore before reading or rejecting any other input, so that a sweep that fails to start does not leave an
-// earlier sweep's verdict as the latest one. The Result's Known and Code need not be set until [Store.Begin].
-func OpenStore(r *Result) (*Store, error) {
+// openStore creates and locks r.Dir, and writes a result file for r, a new sweep. If another process holds the lock,
+// the error identifies that process. The Result's Known and Code need not be set until [store.begin].
+func openStore(r *Result) (*store, error) {
 	lock := flock.New(filepath.Join(r.Dir, "lock"), flock.SetPermissions(0o666))
-	s := &Store{result: r, lock: lock, files: map[string]savedFile{}}
+	s := &store{result: r, lock: lock, files: map[string]savedFile{}}
 	if err := s.open(); err != nil {
-		return nil, errors.Join(err, s.Close())
+		return nil, errors.Join(err, s.close())
 	}
 	return s, nil
 }
 
-func (s *Store) open() error {
+func (s *store) open() error {
 	r := s.result
 	if err := s.lockDir(); err != nil {
 		return err
@@ -82,7 +68,7 @@ func (s *Store) open() error {
 	if len(numbers) > 0 {
 		s.number = slices.Max(numbers)
 	}
-	// An unfinished file of this nightly run already keeps a report from passing. If it stays the latest until Begin, a
+	// An unfinished file of this nightly run already keeps a report from passing. If it stays the latest until begin, a
 	// mistyped command does not prevent its continuation.
 	if latest, err := ReadResult(r.Dir, s.number); err == nil && latest.Verdict == nil && latest.Night == r.Night {
 		s.unfinished = latest
@@ -97,7 +83,7 @@ func isSameSweep(a, b *Result) bool {
 }
 
 // lockDir locks the directory and leaves a note that tells other processes who holds the lock.
-func (s *Store) lockDir() error {
+func (s *store) lockDir() error {
 	if err := os.MkdirAll(filepath.Join(s.result.Dir, resultsDir), 0o777); err != nil {
 		return err
 	}
@@ -117,9 +103,9 @@ func (s *Store) lockDir() error {
 }
 
 // addFile saves the sweep under the next number and removes the oldest result files.
-func (s *Store) addFile() error {
+func (s *store) addFile() error {
 	s.number++
-	if err := s.Save(); err != nil {
+	if err := s.save(); err != nil {
 		return err
 	}
 	numbers, err := ResultNumbers(s.result.Dir)
@@ -129,17 +115,16 @@ func (s *Store) addFile() error {
 	return err
 }
 
-// Begin records the Result's Code and Known, which the caller must have set. If the directory's latest sweep is
-// unfinished and has the same code, nightly run ID, flags and known list, Begin copies its progress into the Result.
-//
-// The Store runs replay files with the given client, where nil selects this module's core. The comment function
-// generates the comment at the top of each new replay file.
-func (s *Store) Begin(client *adapter.Adapter, comment CommentFunc) error {
-	s.session, s.comment = NewSession(client), comment
-	s.session.Known = s.result.Known
+// begin records the Result's Code and Known. If the directory's latest sweep is unfinished and is the same sweep, begin
+// copies its progress into the Result instead.
+func (s *store) begin(session *Session, comment CommentFunc) error {
+	if s == nil {
+		return nil
+	}
+	s.session, s.comment = session, comment
 	switch {
 	case s.unfinished == nil:
-		return s.Save()
+		return s.save()
 	case !isSameSweep(s.unfinished, s.result):
 		return s.addFile()
 	}
@@ -147,9 +132,12 @@ func (s *Store) Begin(client *adapter.Adapter, comment CommentFunc) error {
 	return nil
 }
 
-// Checkpoint saves a replay file for each new finding. It also saves the Result, if the sweep has found something new
-// or a few seconds have passed. Announce a finding only after Checkpoint has succeeded.
-func (s *Store) Checkpoint() error {
+// checkpoint saves a replay file for each new finding. It also saves the Result, if the sweep has found something new
+// or a few seconds have passed.
+func (s *store) checkpoint() error {
+	if s == nil {
+		return nil
+	}
 	if err := s.saveFindings(); err != nil {
 		return err
 	}
@@ -158,11 +146,14 @@ func (s *Store) Checkpoint() error {
 		return nil
 	}
 	s.savedAt, s.savedFailures = time.Now(), failures
-	return s.Save()
+	return s.save()
 }
 
-// Save writes the result file.
-func (s *Store) Save() error {
+// save writes the result file.
+func (s *store) save() error {
+	if s == nil {
+		return nil
+	}
 	text, err := json.MarshalIndent(s.result, "", "\t")
 	if err != nil {
 		return err
@@ -172,7 +163,7 @@ func (s *Store) Save() error {
 }
 
 // whileLocked calls write, unless the directory was removed, in which case another sweep may now own its name.
-func (s *Store) whileLocked(write func() error) error {
+func (s *store) whileLocked(write func() error) error {
 	if err := s.checkLock(); err != nil {
 		return err
 	}
@@ -181,7 +172,7 @@ func (s *Store) whileLocked(write func() error) error {
 }
 
 // checkLock returns an error if the locked file is no longer in the directory.
-func (s *Store) checkLock() error {
+func (s *store) checkLock() error {
 	locked, err := s.lock.Stat()
 	if err != nil {
 		return err
@@ -193,5 +184,5 @@ func (s *Store) checkLock() error {
 	return err
 }
 
-// Close unlocks the directory.
-func (s *Store) Close() error { return s.lock.Close() }
+// close unlocks the directory.
+func (s *store) close() error { return s.lock.Close() }

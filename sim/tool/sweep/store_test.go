@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"testing"
@@ -20,15 +21,13 @@ func interrupted(t *testing.T) (dir string, first *Result) {
 	first = timed(t.TempDir())
 	s := correct.begin(t, first)
 	first.Seeds, first.Elapsed = 7, time.Minute
-	require.NoError(t, s.Save())
-	require.NoError(t, s.Close())
+	require.NoError(t, s.save())
+	require.NoError(t, s.close())
 	return first.Dir, first
 }
 
 func timed(dir string) *Result {
-	r := NewResult(contended, Flags{Random: true, For: time.Hour}, "mon")
-	r.Dir = dir
-	return r
+	return (&Plan{Spec: contended, Flags: Flags{Random: true, For: time.Hour}, Night: "mon", Dir: dir}).newResult()
 }
 
 func TestUnfinishedSweepIsContinued(t *testing.T) {
@@ -54,8 +53,8 @@ func TestAnyDifferenceBeginsANewSweep(t *testing.T) {
 			same := timed(r.Dir)
 			s := correct.begin(t, same)
 			same.Verdict = &Verdict{}
-			require.NoError(t, s.Save())
-			require.NoError(t, s.Close())
+			require.NoError(t, s.save())
+			require.NoError(t, s.close())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -91,10 +90,10 @@ func TestDirectoryKeepsTheLatestResults(t *testing.T) {
 func TestStoreLocksDirectory(t *testing.T) {
 	dir := t.TempDir()
 	s := correct.begin(t, planned(dir, Range{To: 1}))
-	_, err := OpenStore(timed(dir))
+	_, err := openStore(timed(dir))
 	require.ErrorContains(t, err, "is in use by process ")
 	require.Equal(t, []int{1}, numbersIn(t, dir))
-	require.NoError(t, s.Close())
+	require.NoError(t, s.close())
 	correct.begin(t, timed(dir))
 }
 
@@ -103,7 +102,7 @@ func TestOpenStoreRemovesTemporaryFiles(t *testing.T) {
 	for name, kept := range map[string]bool{".a.replay123": false, "sweeps/.1.json45": false, "a.replay": true} {
 		name = filepath.Join(dir, name)
 		require.NoError(t, os.WriteFile(name, nil, 0o666))
-		require.NoError(t, correct.begin(t, timed(dir)).Close())
+		require.NoError(t, correct.begin(t, timed(dir)).close())
 		require.Equal(t, kept, exists(name), name)
 	}
 }
@@ -116,7 +115,40 @@ func TestReplacedDirectory(t *testing.T) {
 	}
 	correct.begin(t, timed(dir)) // Another sweep takes over the name.
 
-	require.ErrorContains(t, s.Save(), "was removed or replaced")
-	require.ErrorContains(t, s.Checkpoint(), "was removed or replaced")
-	require.ErrorContains(t, s.Shrink(t.Context(), 1), "was removed or replaced")
+	require.ErrorContains(t, s.save(), "was removed or replaced")
+	require.ErrorContains(t, s.checkpoint(), "was removed or replaced")
+	require.ErrorContains(t, s.shrink(t.Context(), 1), "was removed or replaced")
+}
+
+func TestSweepThatCannotStartReplacesAnEarlierVerdict(t *testing.T) {
+	dir := t.TempDir()
+	correct.night(t, dir, Range{To: 1})
+	plan := PlanOf(dir, contended, Flags{}, Inputs{})
+	plan.Load = func() (Inputs, error) { return Inputs{}, os.ErrInvalid }
+	_, err := plan.Run(t.Context())
+	require.ErrorIs(t, err, os.ErrInvalid)
+
+	latest, err := ReadResult(dir, 2)
+	require.NoError(t, err)
+	require.Nil(t, latest.Verdict)
+}
+
+func TestCancellationInAnyPhaseLeavesTheSweepUnfinished(t *testing.T) {
+	want := busy.night(t, t.TempDir(), Range{To: 10})
+	for _, last := range []Phase{Replaying, Seeding, Shrinking} {
+		ctx, cancel := context.WithCancel(t.Context())
+		plan := PlanOf(t.TempDir(), contended, Flags{Seeds: Range{To: 10}}, Inputs{Client: busy.built()})
+		plan.Watcher = phaseWatcher(func(p Phase) {
+			if p == last {
+				cancel()
+			}
+		})
+		r, err := plan.Run(ctx)
+		require.NoError(t, err)
+		require.Nil(t, r.Verdict)
+
+		got := busy.night(t, plan.Dir, plan.Flags.Seeds)
+		require.Equal(t, []int{1}, numbersIn(t, plan.Dir))
+		require.Equal(t, load(t, want[0].ReplayFile), load(t, got[0].ReplayFile))
+	}
 }

@@ -3,8 +3,8 @@
 // A sweep runs consecutive seeds of one [sim.Spec]. Its [Total] always covers a prefix of those seeds, so an unfinished
 // sweep can continue from its total, and the totals of shards add up to the total of one sweep.
 //
-//   - [Run] runs a sweep and groups its failures by ID into findings.
-//   - A [Store] keeps a sweep's [Result] in a directory, along with a replay file for each finding.
+//   - [Run] runs a range of seeds and groups their failures by ID into findings.
+//   - A [Plan] runs a whole sweep. It keeps the [Result] in a directory, along with a replay file for each finding.
 //   - A [Session] runs, replays and shrinks a single simulation.
 //   - [Isolate] moves the client into worker processes, so that sweeps and sessions survive client crashes and hangs.
 //

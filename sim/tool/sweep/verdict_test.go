@@ -46,9 +46,7 @@ func TestKnownViolationKeepsCoverageProbes(t *testing.T) {
 
 // replayDir returns the failing findings after a sweep of no seeds has replayed the files in dir.
 func replayDir(t *testing.T, dir string, v version, known spec.Known) (failing []Finding) {
-	r := planned(dir, Range{})
-	r.Known = known
-	for _, f := range v.sweep(t, t.Context(), r) {
+	for _, f := range v.sweep(t, dir, Range{}, known) {
 		if f.Fails() {
 			failing = append(failing, f)
 		}
@@ -65,7 +63,7 @@ func TestFailureOfFuzzedRunBecomesAFinding(t *testing.T) {
 		}
 		return m.Step(now, in)
 	})}
-	r := NewSession(buggy.client).Replay(fixed, false)
+	r := MustReplay(t, NewSession(buggy.client), fixed)
 	require.Equal(t, NotReproduced, r.State)
 	require.True(t, r.Fails())
 
@@ -75,7 +73,7 @@ func TestFailureOfFuzzedRunBecomesAFinding(t *testing.T) {
 	for range 2 { // The second sweep must not save the failure again.
 		findings := replayDir(t, dir, buggy, "")
 		require.Len(t, findings, len(r.Others))
-		again := NewSession(buggy.client).Replay(load(t, findings[0].ReplayFile), false)
+		again := MustReplay(t, NewSession(buggy.client), load(t, findings[0].ReplayFile))
 		require.Equal(t, StillFails, again.State)
 		require.Equal(t, findings[0].ID, again.Result.ID())
 
@@ -155,14 +153,15 @@ func TestAcceptedFileIsStillFuzzed(t *testing.T) {
 	old := &replay.File{Spec: spec, Verdict: sim.Violation, Property: "values", Symptom: "a:b", Step: 1000}
 	s := NewSession(busy.client)
 	s.Known = "values:a:b"
-	r := s.Replay(old, false)
+	r := MustReplay(t, s, old)
 	require.Equal(t, Accepted, r.State)
 	require.True(t, containsID(r.Others, "values:outcome-reached.busy:reply-read"))
 }
 
 func TestFuzzedRunsOutlastALateFailure(t *testing.T) {
 	late := &replay.File{Spec: sim.Spec{Scenario: "calm"}, Verdict: sim.Violation, Step: 500_000, Seeded: true}
-	x := NewSession(nil).newSearch(late, &Replayed{Recording: Recording{File: late}}, nil)
+	x, err := NewSession(nil).newSearch(late, &replay.Recording{File: late})
+	require.NoError(t, err)
 	_, c := x.fuzzedRun(1)
 	require.Greater(t, c.StepsMax, late.Step)
 	require.Nil(t, c.Source, "only a seed can reproduce a run of this length")

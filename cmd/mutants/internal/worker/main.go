@@ -82,21 +82,22 @@ func sweepSeeds(j job.Job) (kill job.Kill, err error) {
 		seeds.From = r.Seed + 1
 
 		if !j.ChecksOnly || r.Verdict != sim.Unknown {
+			rules, err := broken(client, r)
 			return job.Kill{
 				Property: r.Property, Failure: r.ID(), Spec: r.Spec,
-				Seed: r.Seed, Seeds: int(seeds.From - j.First), Broken: broken(client, r),
-			}, nil
+				Seed: r.Seed, Seeds: int(seeds.From - j.First), Broken: rules,
+			}, err
 		}
 	}
 }
 
 // broken reruns r's seed and returns every invariant the run violates.
-func broken(client *adapter.Adapter, r *sim.Result) (none rule.Set) {
+func broken(client *adapter.Adapter, r *sim.Result) (rule.Set, error) {
 	if r.Crashed() {
-		return none
+		return 0, nil
 	}
 	session := sweep.NewSession(client)
 	defer session.Close()
-	again, _ := session.Run(r.Seed, sim.Config{Spec: r.Spec}) // The spec already ran once, so it is valid.
-	return again.Score.Broken
+	again, err := session.Run(r.Seed, sim.Config{Spec: r.Spec})
+	return again.Score.Broken, err
 }

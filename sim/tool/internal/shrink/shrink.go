@@ -77,11 +77,6 @@ type Options struct {
 	// Scenarios lists the scenarios to try besides the original one.
 	Scenarios []string
 
-	// Confirm, if not nil, is called to verify that a smaller recording really fails before the shrinker accepts it.
-	// Set Confirm if the Run function can report spurious failures, for example because it reuses clients. Confirmation
-	// does not count against the step budget.
-	Confirm func(Recording) bool
-
 	// Progress, if not nil, is called between runs with the number of steps used so far. If a smaller failing recording
 	// was found since the last call, it is passed as the second argument; otherwise that argument is nil. Progress can
 	// return false to stop the search.
@@ -95,20 +90,20 @@ type Result struct {
 	Minimal   bool // the run is short, and the search stopped making progress
 }
 
-// errPasses reports that the run to be shrunk does not fail.
-var errPasses = errors.New("shrink: the recorded run does not fail")
+// ErrPasses reports that the run to be shrunk does not fail.
+var ErrPasses = errors.New("the failure does not recur in isolation, so it cannot be shrunk")
 
 // unlimited is a stepsMax that no run reaches.
 const unlimited = math.MaxInt64 / 4
 
-// Shrink minimizes a failing run. It does not modify the original. It returns an error if the run does not fail.
+// Shrink minimizes a failing run. It does not modify the original. It returns [ErrPasses] if the run does not fail.
 func Shrink(original Recording, run Run, o Options) (Result, error) {
 	s := &search{simulate: run, Options: o}
 	s.random.Reset(0)
 	s.replay.Reset(original.Draws)
 	s.first = s.run(original.Scenario, &s.replay, unlimited)
 	if !s.first.Fails {
-		return Result{}, errPasses
+		return Result{}, ErrPasses
 	}
 	s.keep(original.Scenario, s.first)
 	s.original = activeNames(s.best.Draws)
@@ -212,9 +207,6 @@ func (s *search) consider(scenario string, src choice.Source, stepsMax int64) Ou
 	}
 
 	if o.Fails && o.within(&s.first) && sizeOf(o, s.record.Draws).less(s.size) {
-		if s.Confirm != nil && !s.Confirm(Recording{scenario, s.record.Draws}) {
-			return Outcome{}
-		}
 		s.keep(scenario, o)
 	}
 	return o

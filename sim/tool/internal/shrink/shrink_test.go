@@ -128,7 +128,7 @@ func TestBoundsEndTheSearch(t *testing.T) {
 
 func TestPassingRunIsRejected(t *testing.T) {
 	_, err := shrinkToy(nil, toy, shrink.Options{})
-	require.ErrorContains(t, err, "does not fail")
+	require.ErrorIs(t, err, shrink.ErrPasses)
 }
 
 // lottery simulates 10, 20, 30 or 40 steps and fails at the end of one run in a thousand. Failure depends on a hash of

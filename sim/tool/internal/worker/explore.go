@@ -2,7 +2,6 @@ package worker
 
 import (
 	"cmp"
-	"errors"
 	"math"
 	"runtime"
 	"runtime/debug"
@@ -64,10 +63,7 @@ func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, err
 		end, err = r.runSearch(j)
 	}
 
-	switch {
-	case end.Err != "":
-		return explore.Report{}, errors.New(end.Err)
-	case end.crash != nil:
+	if end.crash != nil {
 		return end.crashReport(), nil
 	}
 	return end.Report, err
@@ -135,7 +131,7 @@ func (e *searchEnd) crashReport() explore.Report {
 // runSearch runs j once in the worker process and tracks its progress. It forwards each poll to j.Options.Stop and
 // interrupts the search if Stop returns true.
 func (r *Runner) runSearch(j exploreJob) (end searchEnd, err error) {
-	end.outcome, err = r.do(job{Explore: &j}, func(m *message) bool {
+	end.outcome, err = r.process.do(job{Explore: &j}, func(m *message) bool {
 		switch {
 		case m.Crossing != nil:
 			end.inClient = m.Crossing.InClient
@@ -175,7 +171,7 @@ const stateBytesMax = 32
 //
 // A violation or limit may stop the first searcher before it reaches S. It then blocks waiting for the hung searcher to
 // exit, which the watchdog also detects.
-func (s *server) explore(j *exploreJob) (r reply) {
+func (s *server) explore(j *exploreJob) (explore.Report, error) {
 	// ServeIfWorker tuned the runtime for one simulation at a time and a small heap. A search needs one thread per
 	// searcher, and its visited set can grow very large. Remove the memory limit, and run the GC more often to keep
 	// garbage from piling up.
@@ -204,9 +200,5 @@ func (s *server) explore(j *exploreJob) (r reply) {
 		s.reportCrossing(inClient)
 	}
 
-	var err error
-	if r.Report, err = explore.Run(s.primary.Adapter, j.Scope, j.Options); err != nil {
-		r.Err = err.Error()
-	}
-	return r
+	return explore.Run(s.primary.Adapter, j.Scope, j.Options)
 }

@@ -1,8 +1,11 @@
 package worker
 
 import (
+	"errors"
+
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/explore"
@@ -68,7 +71,26 @@ type reply struct {
 	Result     sim.Result
 	Report     explore.Report
 	Executable uint64 // the worker's [Identity]; set only in its first reply
-	Err        string // error message if an exploreJob is invalid
+	Err        string // the job's error message, if it failed
+	IsLimit    bool   // the error wrapped a [host.Limit]
+}
+
+// setErr stores err, which may be nil. Package gob cannot send errors.
+func (r *reply) setErr(err error) {
+	if err != nil {
+		r.Err, r.IsLimit = err.Error(), host.Reached(err)
+	}
+}
+
+// err returns the error that setErr stored.
+func (r *reply) err() error {
+	switch {
+	case r.IsLimit:
+		return host.Limit(r.Err)
+	case r.Err != "":
+		return errors.New(r.Err)
+	}
+	return nil
 }
 
 type (

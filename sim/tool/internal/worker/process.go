@@ -58,7 +58,7 @@ type outcome struct {
 
 // do runs a job, starting the process if necessary. It calls handle for each message that arrives before the final
 // reply. If handle returns false, the job is abandoned. handle may be nil if the job sends only a reply. Any returned
-// error wraps ErrProcess or a [host.Limit].
+// error comes from the job, or wraps ErrProcess or a [host.Limit].
 //
 // If a signal kills the process, the job is retried and its messages are delivered again from the start. Model-checking
 // jobs are not retried, because they were most likely killed for using too much memory and would be killed again.
@@ -78,7 +78,7 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 		}
 		if ready {
 			if r, ok := p.request(j, handle); ok {
-				return outcome{reply: r}, nil
+				return outcome{reply: r}, r.err()
 			}
 		}
 

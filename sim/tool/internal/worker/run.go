@@ -32,7 +32,7 @@ func (r *Runner) runInWorker(seed uint64, c sim.Config, onPrint func(trace.LogLi
 			onPrint(trace.LogLine{Step: caller.current.Step, At: caller.current.At, Client: trace.None, Text: line})
 		}
 	}
-	end, err := r.do(job{Run: &first}, caller.handle)
+	end, err := r.process.do(job{Run: &first}, caller.handle)
 	res := end.Result
 	if end.crash != nil {
 		res, err = r.locateCrash(j, caller)
@@ -43,8 +43,7 @@ func (r *Runner) runInWorker(seed uint64, c sim.Config, onPrint func(trace.LogLi
 
 	if err != nil {
 		// The worker process failed for a reason unrelated to the seed, so the client could not be tested.
-		res = sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed)}
-		r.setUntested(&res, err)
+		return untested(sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed)}, err)
 	}
 	return res, nil
 }
@@ -109,7 +108,7 @@ func (r *Runner) runTraced(j runJob, caller *relay) (outcome, error) {
 
 	inClient := false // whether client code is running
 	caller.current = stepStart{}
-	end, err := r.do(job{Run: &j}, func(m *message) bool {
+	end, err := r.process.do(job{Run: &j}, func(m *message) bool {
 		if m.Crossing != nil {
 			inClient = m.Crossing.InClient
 		}

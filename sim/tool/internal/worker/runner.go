@@ -23,7 +23,6 @@ package worker
 import (
 	"fmt"
 	"path"
-	"sync/atomic"
 
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -41,8 +40,7 @@ type Runner struct {
 	Adapter *adapter.Adapter // must not be changed
 
 	local   *sim.Runner
-	process *process               // nil if simulations run in-process
-	limit   *atomic.Pointer[error] // see Err
+	process *process // nil if simulations run in-process
 
 	// These hooks are set only inside a worker process.
 	watch  func(inClient bool) // called whenever control enters or leaves the client
@@ -52,51 +50,17 @@ type Runner struct {
 
 // NewRunner returns a Runner for adapter a. The worker process is started on first use.
 func NewRunner(a *adapter.Adapter) *Runner {
-	return &Runner{Adapter: a, local: sim.NewRunner(a), process: newProcess(a), limit: new(atomic.Pointer[error])}
+	return &Runner{Adapter: a, local: sim.NewRunner(a), process: newProcess(a)}
 }
 
-// Fresh returns a Runner with its own clients and worker process, which shares [Runner.Err] with r.
-func (r *Runner) Fresh() *Runner {
-	fresh := NewRunner(r.Adapter)
-	fresh.limit = r.limit
-	return fresh
-}
-
-// Err returns the first error that wrapped a [host.Limit], or nil. After such an error, every job fails with it at
-// once. So code that compares or combines runs need not check each of them, but its caller must check Err before it
-// uses the conclusion.
-func (r *Runner) Err() error {
-	if err := r.limit.Load(); err != nil {
-		return *err
+// untested returns the outcome of a run that err prevented. A [host.Limit] is returned as an error. Any other error
+// becomes a failure in res.
+func untested(res sim.Result, err error) (sim.Result, error) {
+	if err = host.Explain(err); host.Reached(err) {
+		return sim.Result{}, err
 	}
-	return nil
-}
-
-// noteLimit reports whether err is due to a limit, and if so, remembers it for [Runner.Err].
-func (r *Runner) noteLimit(err error) bool {
-	if err = host.Explain(err); !host.Reached(err) {
-		return false
-	}
-	r.limit.CompareAndSwap(nil, &err)
-	return true
-}
-
-// do runs a job in the worker process, unless a limit has been reached. See [process.do].
-func (r *Runner) do(j job, handle func(*message) bool) (end outcome, err error) {
-	if err = r.Err(); err == nil {
-		end, err = r.process.do(j, handle)
-		r.noteLimit(err)
-	}
-	return end, err
-}
-
-// setUntested records in res that err prevented the run.
-func (r *Runner) setUntested(res *sim.Result, err error) {
-	verdict := sim.InternalError
-	if r.noteLimit(err) {
-		verdict = sim.Unknown
-	}
-	SetFailure(res, verdict, property.AdapterError, err.Error())
+	SetFailure(&res, sim.InternalError, property.AdapterError, err.Error())
+	return res, nil
 }
 
 // Close stops the worker process and releases the clients' resources. A later run recreates them.
@@ -112,8 +76,8 @@ func (r *Runner) Spec(s sim.Spec) (sim.Spec, error) { return r.local.Spec(s) }
 // TakeProbes is like [sim.Runner.TakeProbes]. Runs delegated to a worker process are not included.
 func (r *Runner) TakeProbes() (map[string]uint64, summary.Examples) { return r.local.TakeProbes() }
 
-// Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid. Panics, crashes and
-// untestable clients are reported as failing results.
+// Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid or the run reaches a
+// [host.Limit]. Panics, crashes and untestable clients are reported as failing results.
 //
 // If r uses a worker process, c.Source must be nil or a type that choice.TakeSnapshot supports. c.Source and the
 // callbacks in c are still called in this process, but the calls lag behind the simulation. If the run crashes, all
@@ -125,7 +89,7 @@ func (r *Runner) Run(seed uint64, c sim.Config) (_ sim.Result, err error) {
 	if r.process != nil {
 		return r.runInWorker(seed, c, nil)
 	}
-	return r.runHere(seed, c), nil
+	return r.runHere(seed, c)
 }
 
 // Show is like Run, but is meant for runs that are displayed to the user. If a debugger is attached (see [Debugged]),
@@ -141,7 +105,7 @@ func (r *Runner) Show(seed uint64, c sim.Config, onPrint func(trace.LogLine)) (_
 	if r.process != nil && !Debugged() {
 		return r.runInWorker(seed, c, onPrint)
 	}
-	return r.runHere(seed, c), nil
+	return r.runHere(seed, c)
 }
 
 // HidesRuns reports whether r uses a worker process that gets in the way of debugging. This happens if the worker
@@ -150,8 +114,8 @@ func (r *Runner) Show(seed uint64, c sim.Config, onPrint func(trace.LogLine)) (_
 func (r *Runner) HidesRuns() bool { return r.process != nil && (r.process.hasPrinted || Debugged()) }
 
 // runHere runs a seed in this process, converting simulator panics and adapter errors to results. c.Spec must be
-// canonical; see [Runner.Spec].
-func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result) {
+// canonical; see [Runner.Spec]. Any returned error wraps a [host.Limit].
+func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result, err error) {
 	unfinished := sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed), Known: c.Known}
 	var current stepStart
 	defer func() {
@@ -178,34 +142,30 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result) {
 			r.onStep(current)
 		}
 	}
-	err := r.Err()
-	if err == nil {
-		res, err = r.local.Run(seed, c)
+	if res, err = r.local.Run(seed, c); err != nil {
+		return untested(unfinished, err)
 	}
-	if err != nil {
-		res = unfinished
-		r.setUntested(&res, err)
-	}
-	return res
+	return res, nil
 }
 
 // A Batch is a group of runs that a worker process executes in one job, sending back only an aggregate result. Both the
 // batch type and the result type must be registered with package gob.
 type Batch interface {
 	// Run executes the batch on the primary runner and returns the aggregate result. It may double-check runs by
-	// repeating them on the verifier, a second runner with its own client instances.
-	Run(primary, verifier *Runner) (sum any)
+	// repeating them on the verifier, a second runner with its own simulator and coverage probes.
+	Run(primary, verifier *Runner) (sum any, err error)
 }
 
 // UsesWorker reports whether r runs simulations in a worker process.
 func (r *Runner) UsesWorker() bool { return r.process != nil }
 
 // RunBatch runs b in the worker process and returns the result of b.Run. If the process crashes, RunBatch returns a
-// one-line description of the crash instead. Any returned error wraps [ErrProcess] or a [host.Limit].
+// one-line description of the crash instead. Any returned error comes from b.Run, or wraps [ErrProcess] or a
+// [host.Limit].
 //
 // RunBatch must be called only if [Runner.UsesWorker] returns true.
 func (r *Runner) RunBatch(b Batch) (sum any, crash string, err error) {
-	end, err := r.do(job{Batch: b}, nil)
+	end, err := r.process.do(job{Batch: b}, nil)
 	if end.crash != nil {
 		crash = end.crash.reason
 	}

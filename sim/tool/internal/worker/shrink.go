@@ -1,6 +1,8 @@
 package worker
 
 import (
+	"cmp"
+
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/scenario"
@@ -39,7 +41,7 @@ func (r *Runner) Shrink(f *replay.File, known spec.Known, budget int64, report f
 	if r.process == nil {
 		return r.shrinkHere(f, known, budget, report)
 	}
-	_, err := r.do(job{Shrink: &shrinkJob{File: f, Known: known, Budget: budget}}, func(m *message) bool {
+	_, err := r.process.do(job{Shrink: &shrinkJob{File: f, Known: known, Budget: budget}}, func(m *message) bool {
 		return report(*m.Progress)
 	})
 	return err
@@ -47,28 +49,17 @@ func (r *Runner) Shrink(f *replay.File, known spec.Known, budget int64, report f
 
 // shrinkHere does the work of Shrink in this process.
 func (r *Runner) shrinkHere(f *replay.File, known spec.Known, budget int64, report func(ShrinkProgress) bool) error {
+	var runErr error // stops the search
 	run := func(name string, src choice.Source, stepsMax int64) shrink.Outcome {
 		// Allow one extra step, which a run needs to detect that it has finished.
 		c := sim.Config{Known: known, Source: src, StepsMax: stepsMax + 1, FailFast: true}
 		c.Spec = scenario.With(f.Spec, name)
-		res := r.runHere(f.Seed, c)
+		res, err := r.runHere(f.Seed, c)
+		runErr = cmp.Or(runErr, err)
 		late := property.OfHistory(res.Property) // History violations are detected only after the run ends.
 		return shrink.Outcome{
 			Fails: f.Expects(res), Violates: res.Verdict == sim.Violation,
 			Step: res.Step, Steps: res.Steps, Faults: res.Injected, Late: late,
-		}
-	}
-
-	// For speed, client instances are reset and reused between runs. If Reset leaves some state behind, a candidate run
-	// may fail only because of an earlier run. Confirm each smaller run with new clients before accepting it. Sandboxed
-	// clients always start from a clean state and need no confirmation.
-	var confirm func(shrink.Recording) bool
-	if !r.Adapter.Sandboxed {
-		confirm = func(run shrink.Recording) bool { return r.failsWithNewClients(f, known, run) }
-
-		// The initial replay of f skips confirmation, so discard any clients left over from earlier jobs.
-		if err := r.local.Close(); err != nil {
-			return err
 		}
 	}
 
@@ -77,8 +68,10 @@ func (r *Runner) shrinkHere(f *replay.File, known spec.Known, budget int64, repo
 		Steps:      budget,
 		StartSteps: r.StartSteps(),
 		Scenarios:  scenario.Alternatives(f.Scenario),
-		Confirm:    confirm,
 		Progress: func(steps int64, improved *shrink.Recording) bool {
+			if runErr != nil {
+				return false
+			}
 			if improved == nil && steps < reported+budget/shrinkReports {
 				return true
 			}
@@ -86,17 +79,8 @@ func (r *Runner) shrinkHere(f *replay.File, known spec.Known, budget int64, repo
 			return report(ShrinkProgress{Best: improved, Steps: steps})
 		},
 	})
-	if err == nil {
+	if err = cmp.Or(runErr, err); err == nil {
 		report(ShrinkProgress{Best: &best.Recording, Steps: reported, Ended: true, Minimal: best.Minimal})
 	}
 	return err
-}
-
-// failsWithNewClients reports whether run replays exactly and reproduces f's failure when it uses new clients.
-func (r *Runner) failsWithNewClients(f *replay.File, known spec.Known, run shrink.Recording) bool {
-	var src choice.Replay
-	src.Reset(run.Draws)
-	c := sim.Config{Known: known, Source: &src, FailFast: true, NewClients: true}
-	c.Spec = scenario.With(f.Spec, run.Scenario)
-	return f.Expects(r.runHere(f.Seed, c)) && src.Divergence() == nil && src.Left() == 0
 }

@@ -10,7 +10,6 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
-	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -36,7 +35,7 @@ func TestLog(t *testing.T) {
 		return res.Verdict == sim.Violation && res.Steps >= 100
 	})
 
-	p := open(t, render(t, report.Explain(s, replay.OfSeed(&res))), 1440, 900, "light")
+	p := open(t, render(t, explain(t, s, replay.OfSeed(&res))), 1440, 900, "light")
 	const countLinesJS = `document.querySelectorAll('li.log').length`
 	p.requireReadable()
 	p.screenshot("log")

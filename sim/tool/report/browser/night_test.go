@@ -89,10 +89,12 @@ func night(t *testing.T) *report.Report {
 	}
 	earlier := sweep.Finding{ID: "busy", Replay: sweep.NotReproduced, ReplayFile: "a.replay"}
 	earlier.Example = total.Findings[0].Example
-	return &report.Report{
-		Totals: totals(total), Findings: sweep.Ranked(append(total.Findings, earlier)), Session: s,
+	r := &report.Report{
+		Totals: totals(total), Findings: sweep.Ranked(append(total.Findings, earlier)),
 		History: []report.Night{{Commits: []string{"0123456789"}, Seeds: 1000, Findings: []string{total.Findings[0].ID}}},
 	}
+	require.NoError(t, r.DrawFindings(s))
+	return r
 }
 
 func totals(total *sweep.Total) []*report.Total {

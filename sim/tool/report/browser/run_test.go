@@ -46,7 +46,7 @@ var faulty = core.New(func(o demux.Options) (demux.Core, error) {
 // failure returns the page of a run that violates ends-sent. The run is long enough to have filters.
 func failure(t testing.TB, scenario string) *report.Run {
 	s := sweep.NewSession(faulty)
-	r := report.Explain(s, failingRun(t, s, scenario))
+	r := explain(t, s, failingRun(t, s, scenario))
 	r.Timeline.Run.Command = "ticketsim run 1"
 	return r
 }
@@ -56,7 +56,7 @@ func shrunkFailure(t testing.TB, scenario string) *report.Run {
 	s := sweep.NewSession(faulty)
 	short, _, err := s.Shrink(context.Background(), failingRun(t, s, scenario))
 	require.NoError(t, err)
-	r := report.Explain(s, short)
+	r := explain(t, s, short.File)
 	r.Timeline.Run.Command = "ticketsim run 1 --shrink"
 	return r
 }
@@ -99,7 +99,7 @@ func TestLabelsCoverNoLane(t *testing.T) {
 			Event: func(e *trace.Event) { reads = reads || e.Kind == trace.ReplyRead && e.Client == 2 },
 		})
 		require.NoError(t, err)
-		r = report.Explain(s, file)
+		r = explain(t, s, file)
 		return reads
 	})
 	for i := range r.Timeline.Connections {
@@ -154,11 +154,6 @@ func (l *late) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	return l.buggy.Step(now, in)
 }
 
-func (l *late) Reset(o demux.Options) {
-	l.Core.Reset(o)
-	l.calls = 0
-}
-
 // The page of a long run opens on what led to the failure, below a plot of all operations.
 func TestLongRun(t *testing.T) {
 	s := sweep.NewSession(core.New(func(o demux.Options) (demux.Core, error) {
@@ -173,7 +168,7 @@ func TestLongRun(t *testing.T) {
 		require.NoError(t, err)
 		return res.Verdict == sim.Violation
 	})
-	text := render(t, report.Explain(s, replay.OfSeed(&res)))
+	text := render(t, explain(t, s, replay.OfSeed(&res)))
 	require.Less(t, len(text), 1<<20)
 
 	for _, scheme := range []string{"light", "dark"} {
@@ -252,7 +247,7 @@ func TestHistory(t *testing.T) {
 	s := sweep.NewSession(nil)
 	file, _, err := replay.Record(s, 0, sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: 32}})
 	require.NoError(t, err)
-	p := open(t, render(t, report.Explain(s, file)), 1440, 900, "light")
+	p := open(t, render(t, explain(t, s, file)), 1440, 900, "light")
 	opened := chromedp.WaitNewTarget(p, func(*target.Info) bool { return true })
 	p.click("the history")
 	ctx, end := chromedp.NewContext(p, chromedp.WithTargetID(<-opened))
@@ -302,4 +297,10 @@ func TestHostileStringsStayText(t *testing.T) {
 	require.Equal(t, hostile, eval[string](p, `document.querySelector('h1').textContent`))
 	require.Equal(t, "seed "+hostile+": "+hostile, eval[string](p, `document.title`))
 	require.Zero(t, eval[int](p, `document.querySelectorAll('img').length`))
+}
+
+func explain(t testing.TB, s *sweep.Session, f *replay.File) *report.Run {
+	r, err := report.Explain(s, f)
+	require.NoError(t, err)
+	return r
 }

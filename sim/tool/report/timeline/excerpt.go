@@ -135,16 +135,18 @@ func (r *Recorder) implicateLifecycles(events, cited []*Event, f *trace.Failure)
 		}
 	}
 
+	// If findRelated had to guess, it may have picked an event from the wrong call. In that case, accept a client event
+	// only if it has the same owner as the offending event.
+	guessed := f != nil && f.RelatedEvent == nil
 	for _, e := range cited[1:] {
 		related := []int{e.N}
 		if e.Kind == kindWant {
 			related = e.Causes
 		}
 		for _, n := range related {
-			// If f.RelatedEvent is nil, findRelated had to guess and may have picked an event from the wrong call. In
-			// that case, accept a client event only if it has the same owner as the offending event.
 			o := r.event(n)
-			if f == nil || f.RelatedEvent != nil || o.Node != "" || o.Owner != "" && o.Owner == first.Owner {
+			sameOwner := o.Owner != "" && o.Owner == first.Owner
+			if !guessed || o.Node != "" || sameOwner {
 				o.lifecycles.implicate()
 			}
 		}
@@ -264,10 +266,35 @@ func (r *Recorder) markConnections(events, cited []*Event) {
 // hints, pauses and elections.
 func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Failure) {
 	first, last := cited[0], cited[len(cited)-1]
-	from := first.N
-	for from > 1 && r.event(from-1).Step == first.Step {
-		from--
+	left := contextMax
+	for _, e := range slices.Backward(events[r.contextStart(cited, waits, f)-1:]) {
+		ours := e.Client == "" || e.Client == first.Client || e.Client == last.Client
+		// If the client failed to act, show what it did instead, such as writing acquires before releasing an orphan.
+		meanwhile := f != nil && f.Omission && e.N > first.N && e.raw.Kind == f.Related
+		relevant := isInViolatingStep(e, first, last) || meanwhile || r.isContext(e)
+		if e.Causal || !ours || !relevant {
+			continue
+		}
+		if left--; left < 0 {
+			return
+		}
+		e.Causal = true
+		if r.isAltered(e) {
+			r.mark(e.N)
+		}
 	}
+}
+
+// contextStart returns the number of the earliest event that markContext considers.
+func (r *Recorder) contextStart(cited []*Event, waits []wait, f *trace.Failure) int {
+	first := cited[0]
+	// Earlier dials show why a dial is too early or targets the wrong node. The trace does not record why a timer was
+	// set.
+	if first.raw.Kind == trace.DialStarted || f == nil && first.raw.Kind == trace.TimerFired {
+		return 1
+	}
+
+	from := r.lastOfStep(first.Step-1) + 1
 	for _, e := range cited {
 		if !e.lifecycles.implicated() { // Lifecycles may have ended long ago; their waits are handled below.
 			from = min(from, e.N)
@@ -278,37 +305,21 @@ func (r *Recorder) markContext(events, cited []*Event, waits []wait, f *trace.Fa
 			from = min(from, w.from.N)
 		}
 	}
-	switch {
-	case first.raw.Kind == trace.DialStarted: // Earlier dials show why this one is too early or targets the wrong node.
-		from = 1
-	case f == nil && first.raw.Kind == trace.TimerFired: // The trace does not record why the timer was set.
-		from = 1
-	case first.lifecycles == (lifecycles{}) && first.Connection != 0:
+	if first.lifecycles == (lifecycles{}) && first.Connection != 0 {
 		from = min(from, max(1, r.timeline.Connections[first.Connection-1].Dialled))
 	}
+	return from
+}
 
-	left := contextMax
-	for _, e := range slices.Backward(events[from-1:]) {
-		ours := e.Client == "" || e.Client == first.Client || e.Client == last.Client
-		// Include everything the client read and did in the violating step, regardless of which call it was for.
-		reaction := e.raw.Kind.OfClient() || e.raw.Kind == trace.Nothing // Synthetic events have no trace kind.
-		sameStep := (e.Step == first.Step || e.Step == last.Step && last.Kind == kindWant) && e.Client != "" && reaction
-		if e.raw.Kind == trace.OutcomeReached && first.raw.Kind == trace.OutcomeReached {
-			sameStep = false // A lost connection ends many calls, but each is checked independently.
-		}
-		// If the client failed to act, show what it did instead, such as writing acquires before releasing an orphan.
-		meanwhile := f != nil && f.Omission && e.N > first.N && e.raw.Kind == f.Related
-		if e.Causal || !ours || !sameStep && !meanwhile && !r.isContext(e) {
-			continue
-		}
-		if left--; left < 0 {
-			return
-		}
-		e.Causal = true
-		if e.Message > 0 && r.isAltered(e) {
-			r.mark(e.N)
-		}
+// isInViolatingStep reports whether a client read or did e in the step of the violation, regardless of which call it
+// was for. first and last are the first and the last event of the evidence.
+func isInViolatingStep(e, first, last *Event) bool {
+	if e.raw.Kind == trace.OutcomeReached && first.raw.Kind == trace.OutcomeReached {
+		return false // A lost connection ends many calls, but each is checked independently.
 	}
+	reaction := e.raw.Kind.OfClient() || e.raw.Kind == trace.Nothing // Synthetic events have no trace kind.
+	sameStep := e.Step == first.Step || e.Step == last.Step && last.Kind == kindWant
+	return e.Client != "" && reaction && sameStep
 }
 
 // isContext reports whether e is a background event, such as a dial or an election, that could affect many calls rather
@@ -366,10 +377,10 @@ func markFaultsInStep(events []*Event, waits []wait) {
 
 	for _, e := range events {
 		altered := e.raw.Kind == trace.ReplyWritten && (len(e.raw.Data) > 0 || e.raw.Frame == wire.OpNone)
-		switch {
-		case e.raw.Kind != trace.FaultInjected && !altered:
-		case e.Connection == 0 && e.raw.Fault.Row().Per == fault.Turn: // Nemesis faults may share a step by chance.
-		case affected[target{e.Step, e.Connection}], affected[target{e.Step, 0}] && requested[e.Connection]:
+		isFault := e.raw.Kind == trace.FaultInjected || altered
+		ofNemesis := e.Connection == 0 && e.raw.Fault.Row().Per == fault.Turn // It may share a step by chance.
+		hit := affected[target{e.Step, e.Connection}] || affected[target{e.Step, 0}] && requested[e.Connection]
+		if isFault && hit && !ofNemesis {
 			e.Causal = true
 		}
 	}

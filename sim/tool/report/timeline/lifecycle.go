@@ -68,19 +68,20 @@ func (x *lifecycleIndex) add(e *trace.Event) (l lifecycles) {
 		l.grant = x.grant(e)
 	}
 
+	latest := x.calls[call]
 	switch {
 	case e.Kind == trace.AcquireCalled:
 		l.acquire = &lifecycle{}
 		x.calls[call] = l
 	case e.Kind == trace.ReleaseCalled:
 		x.calls[call] = l
-	case e.Kind == trace.OutcomeReached && x.calls[call].acquire != nil && x.calls[call].acquire.ended:
+	case e.Kind == trace.OutcomeReached && latest.acquire != nil && latest.acquire.ended:
 		delete(x.calls, call) // The ID was reused by a call whose start was dropped from the window.
 	case e.Kind == trace.CancelCalled, e.Kind == trace.OutcomeReached:
-		l.acquire = x.calls[call].acquire
-		l.grant = cmp.Or(x.calls[call].grant, l.grant)
+		l.acquire = latest.acquire
+		l.grant = cmp.Or(latest.grant, l.grant)
 	case e.Kind == trace.FrameWritten && e.Frame == wire.OpAcquire:
-		if a := x.calls[call].acquire; a != nil && !a.ended {
+		if a := latest.acquire; a != nil && !a.ended {
 			x.owners[e.Owner] = a
 		} else if x.owners[e.Owner] == nil {
 			x.owners[e.Owner] = &lifecycle{ended: true} // The frame matches no call, so no outcome will follow.

@@ -17,11 +17,15 @@ import (
 	"ticketing/sim/tool/replay"
 )
 
-// Of replays a file and returns the resulting timeline, even if the run diverges from the recording.
-func Of(runner replay.Runner, f *replay.File) *Timeline {
+// Of replays a file and returns the resulting timeline, even if the run diverges from the recording. It fails only if
+// runner.Run does.
+func Of(runner replay.Runner, f *replay.File) (*Timeline, error) {
 	r := NewRecorder(f)
-	_, res, _ := f.Replay(runner, r.Config(sim.Config{}))
-	return r.Timeline(&res)
+	run, err := f.Replay(runner, r.Config(sim.Config{}))
+	if err != nil {
+		return nil, err
+	}
+	return r.Timeline(&run.Result), nil
 }
 
 // A Recorder builds the timeline of one run. Run the simulation with [Recorder.Config], then call [Recorder.Timeline]
@@ -301,34 +305,32 @@ func (r *Recorder) observe(raw trace.Event) {
 
 // matters reports whether the detail e on connection c is important enough in this run to become a numbered event.
 func (r *Recorder) matters(e *trace.Event, c *Connection) bool {
-	res := &r.result
-	switch {
-	case r.index.startsPartialFrame(e):
-		return true
-	case e.Kind == trace.ReplyRead && c.replies.messageAt[e.Offset] > 0: // the matching write is numbered
-		return true
-	case (e.Kind == trace.RequestRead || e.Kind == trace.FrameUnsent) && c.requests.messageAt[e.Offset] > 0: // likewise
-		return true
-	case e.Kind == trace.TimerFired && res.Property == property.Livelock: // a livelock may consist only of timers
-		return true
-	case !res.Fails() || res.Step == 0:
+	// The end of a message is numbered if its write is.
+	endsReply := e.Kind == trace.ReplyRead && c.replies.messageAt[e.Offset] > 0
+	endsRequest := (e.Kind == trace.RequestRead || e.Kind == trace.FrameUnsent) && c.requests.messageAt[e.Offset] > 0
+	// A livelock may consist only of timers.
+	inLivelock := e.Kind == trace.TimerFired && r.result.Property == property.Livelock
+	return r.index.startsPartialFrame(e) || endsReply || endsRequest || inLivelock || mayExplain(e, &r.result)
+}
+
+// mayExplain reports whether the detail e may help to explain why the run failed.
+func mayExplain(e *trace.Event, res *sim.Result) bool {
+	if !res.Fails() || res.Step == 0 {
 		return false
 	}
 
 	// Minor events can trigger client bugs too: a timer, a keep-alive, or the way bytes are split across reads.
 	canMislead := e.Kind == trace.TimerFired || e.Kind == trace.ReplyRead || e.Kind == trace.FaultInjected
-	f := res.Failure
-	if f == nil || f.Event.Kind == trace.Nothing {
-		if property.OfHistory(res.Property) {
-			return canMislead && e.Step == res.Step
-		}
-		return isDiffering(e, f) || e.Step == res.Step && (canMislead || isInput(e) || e.Kind == trace.FrameSent)
+	inFailingStep := e.Step == res.Step
+	switch f := res.Failure; {
+	case f != nil && f.Event.Kind != trace.Nothing:
+		isCited := sameEvent(e, &f.Event) || f.RelatedEvent != nil && sameEvent(e, f.RelatedEvent)
+		isNear := inFailingStep || e.Step == f.Event.Step
+		return e.Client == f.Event.Client && (isCited || canMislead && isNear)
+	case property.OfHistory(res.Property):
+		return inFailingStep && canMislead
 	}
-	if e.Client != f.Event.Client {
-		return false
-	}
-	related := f.RelatedEvent != nil && sameEvent(e, f.RelatedEvent)
-	return related || sameEvent(e, &f.Event) || canMislead && (e.Step == res.Step || e.Step == f.Event.Step)
+	return isDiffering(e, res.Failure) || inFailingStep && (canMislead || isInput(e) || e.Kind == trace.FrameSent)
 }
 
 // advanceRecent advances recentStart past events older than the client's slack (its maximum reaction time).

@@ -4,6 +4,3 @@ package host
 
 // CheckMemory does nothing on this platform.
 func CheckMemory(int) error { return nil }
-
-// ReserveThreads does nothing on this platform.
-func ReserveThreads(int) error { return nil }

@@ -1,0 +1,32 @@
+package sweep
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/sim"
+	"ticketing/sim/tool/replay"
+)
+
+// MustReplay calls [Session.Replay] and fails the test on an error.
+func MustReplay(t *testing.T, s *Session, f *replay.File) Replayed {
+	r, err := s.Replay(f, false)
+	require.NoError(t, err)
+	return r
+}
+
+// PlanOf returns a Plan with one worker that prints nothing and always passes.
+func PlanOf(dir string, s sim.Spec, flags Flags, in Inputs) *Plan {
+	return &Plan{
+		Spec: s, Flags: flags, Dir: dir, Workers: 1, Comment: noComment, Watcher: phaseWatcher(func(Phase) {}),
+		Load:  func() (Inputs, error) { return in, nil },
+		Judge: func(*Result) Verdict { return Verdict{} },
+	}
+}
+
+// A phaseWatcher is called at the start of each phase.
+type phaseWatcher func(Phase)
+
+func (w phaseWatcher) Begin(p Phase, _ *Result) { w(p) }
+func (phaseWatcher) Update(*Result)             {}

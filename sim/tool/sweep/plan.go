@@ -1,0 +1,136 @@
+package sweep
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/host"
+	"ticketing/sim/spec"
+)
+
+// A Plan describes a whole sweep, from the replay files of earlier sweeps to the verdict. Only Night and Dir are
+// optional.
+//
+// If Dir is set, the sweep keeps its [Result] current there. Files are replaced atomically, except on Windows.
+//
+//	DIR/NAME.replay      one file for each finding
+//	DIR/sweeps/N.json    one result file for each of the latest hundred sweeps
+//
+// Replay files act as regression tests, like the corpus of go test -fuzz. They are all that carries over from one sweep
+// to the next. A finding's file has its draws from the start, and its sweep may replace it with a shorter run. No later
+// sweep modifies or removes it.
+type Plan struct {
+	Spec    sim.Spec
+	Flags   Flags
+	Night   string // ID of the nightly run that the sweep belongs to
+	Dir     string // created if necessary, and locked while the sweep runs
+	Workers int    // number of concurrent simulations
+
+	// Load supplies the remaining inputs, or rejects the sweep. It is called after the first result file is written, so
+	// that a sweep that cannot start does not leave an earlier sweep's verdict as the latest one.
+	Load func() (Inputs, error)
+	// Comment returns the comment at the top of each new replay file.
+	Comment CommentFunc
+	// Judge returns the verdict of a sweep that has finished.
+	Judge func(*Result) Verdict
+	// Watcher follows the sweep's progress.
+	Watcher Watcher
+}
+
+// Inputs are the parts of a [Plan] that can be slow to obtain, or fail.
+type Inputs struct {
+	Client *adapter.Adapter // nil means the core
+	Commit string           // see [Code]
+	Known  spec.Known       // violations that do not fail a run
+}
+
+// A Phase is a part of a sweep.
+type Phase int
+
+// The phases, in their order.
+const (
+	Replaying Phase = iota + 1 // the directory's replay files run
+	Seeding                    // the seeds run
+	Shrinking                  // the findings are shrunk
+)
+
+// A Watcher follows a sweep. Its methods are never called concurrently, and must not modify the Result.
+type Watcher interface {
+	// Begin is called at the start of each phase.
+	Begin(Phase, *Result)
+	// Update is called after each batch of seeds, once its findings are saved.
+	Update(*Result)
+}
+
+// Run runs the sweep, and returns its Result even if it fails. If the directory's latest sweep is unfinished and has
+// the same code, night, flags and known list, Run continues that sweep.
+//
+// Run returns an error from Load or the directory, or a [LimitError]. Failing seeds and cancellation are not errors.
+// The sweep is left unfinished, without a Verdict, if it cannot start, reaches a limit of the host, or ctx is done.
+func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
+	r = p.newResult()
+	var s *store
+	if p.Dir != "" {
+		if s, err = openStore(r); err != nil {
+			return r, err
+		}
+		defer s.close()
+	}
+
+	in, err := p.Load()
+	if err != nil {
+		return r, err
+	}
+	session := NewSession(in.Client)
+	session.Known, r.Known = in.Known, in.Known
+	r.Code = Code{Build: session.Build(), Commit: in.Commit, GoVersion: session.runner.Adapter.GoVersion}
+	if err := s.begin(session, p.Comment); err != nil {
+		return r, err
+	}
+
+	p.Watcher.Begin(Replaying, r)
+	if err := s.replay(ctx); err != nil {
+		return r, err
+	}
+	p.Watcher.Begin(Seeding, r)
+	isLimit := func(err error) bool { return host.Reached(host.Explain(err)) }
+	if err = p.runSeeds(ctx, r, s, in.Client); !isLimit(err) {
+		// An error that is not a limit finishes the sweep. A continuation would meet the error again or, after a crash
+		// that does not recur, pass.
+		r.Stopped = err
+		p.Watcher.Begin(Shrinking, r)
+		err = s.shrink(ctx, p.Workers)
+	}
+	if !isLimit(err) && ctx.Err() == nil {
+		r.Verdict = new(p.Judge(r))
+	}
+	return r, cmp.Or(err, s.save())
+}
+
+// runSeeds runs the seeds that r still lacks, for the time that remains, and keeps r and its file current.
+func (p *Plan) runSeeds(ctx context.Context, r *Result, s *store, client *adapter.Adapter) error {
+	if limit := r.TimeLeft(); limit > 0 {
+		var cancel func()
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+
+	began := time.Now().Add(-r.Elapsed)
+	_, err := Run(ctx, Options{
+		Spec: r.Spec, Known: r.Known, Seeds: r.Range(), Done: r.Sum, FindingsMax: r.Flags.FindingsMax,
+		Workers: p.Workers, Adapter: client,
+		Progress: func(total *Total) error {
+			r.Sum, r.Elapsed = total.Sum, time.Since(began)
+			if err := s.checkpoint(); err != nil {
+				return err
+			}
+			p.Watcher.Update(r)
+			return nil
+		},
+	})
+	r.Elapsed = time.Since(began)
+	return err
+}
