@@ -106,7 +106,8 @@ func TestReportCoversOnlyCurrentClient(t *testing.T) {
 	requireStatus(t, 1, nightly(repo, "2s", "sweep", "report"))
 
 	printed := requireStatus(t, 0, nightly(repo, "2s"), "CLIENT=./sim/example", "NIGHT=2")
-	require.Contains(t, printed, "other nights: findings/full-shard-0, findings/shard-0, findings/steps/sweep.")
+	require.Contains(t, printed, 
+		"other nights: findings/full-shard-0, findings/long-shard-0, findings/shard-0, findings/steps/sweep.")
 	require.Regexp(t, `(?m)^starting seed \d+, build \w{16}, go1\.\d+`, printed)
 	requireStatus(t, 0, nightly(repo, "2s", "report"), "CLIENT=./sim/example", "NIGHT=2")
 
@@ -230,8 +231,9 @@ func stubTool(t *testing.T, script string) (repo string, env []string) {
 func TestCommands(t *testing.T) {
 	repo, env := stubTool(t, `echo "$*" | sed "s|$OUT|OUT|" >>"$OUT/commands"`)
 	for client, want := range map[string]string{
-		"": `sweep --for 21600000ms --night 1 --out OUT/shard-0 --known cancel
-sweep --for 7200000ms --night 1 --out OUT/full-shard-0 --client full --known cancel
+		"": `sweep --for 12960000ms --night 1 --out OUT/shard-0 --known cancel
+sweep --for 1440000ms --night 1 --out OUT/long-shard-0 --ops 200000 --known cancel
+sweep --for 14400000ms --night 1 --out OUT/full-shard-0 --client full --known cancel
 explore --all --stats --out OUT/steps/explore
 run seeds --known cancel
 report OUT --night 1
@@ -255,6 +257,7 @@ func TestEveryFailureIsPassedOn(t *testing.T) {
 	repo, env := stubTool(t, `case "$*" in $FAILING) exit "$STATUS" ;; esac`)
 	for i, c := range []struct{ failing, step, driver string }{
 		{"sweep */shard-0", "sweep", ""},
+		{"sweep * --ops *", "sweep", ""},
 		{"sweep * --client full", "sweep", ""},
 		{"sweep *", "sweep", "a"},
 		{"explore *", "explore", ""},
@@ -368,10 +371,10 @@ func TestLinkedRegressionsRun(t *testing.T) {
 
 func TestSweepDuration(t *testing.T) {
 	repo, env := stubTool(t, "")
-	for duration, quarter := range map[string]string{
-		"1h30m": "1350000ms", "1.5h": "1350000ms", "1m08s": "17000ms", "100ms": "25ms", "": "7200000ms",
+	for duration, half := range map[string]string{
+		"1h30m": "2700000ms", "1.5h": "2700000ms", "1m08s": "34000ms", "100ms": "50ms", "": "14400000ms",
 	} {
-		require.Contains(t, requireStatus(t, 0, nightly(repo, duration, "sweep"), env...), "--for "+quarter)
+		require.Contains(t, requireStatus(t, 0, nightly(repo, duration, "sweep"), env...), "--for "+half)
 	}
 	for _, duration := range []string{"0s", "10", "1h30", "-1h", "1d"} {
 		require.Contains(t, requireStatus(t, 2, nightly(repo, duration, "sweep"), env...), "is not a duration")
