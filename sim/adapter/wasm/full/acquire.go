@@ -20,6 +20,7 @@ import (
 type acquire struct {
 	*process
 	ctx     context.Context
+	base    *callContext // ctx without the spans
 	key     string
 	options client.AcquireOptions
 	method  method
@@ -54,9 +55,9 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	a.method = method(p.env.Choose("method", int(numMethods)))
 	a.retry = a.drawRetry()
 	a.span = span{key: key, onBegin: a.attemptBegan, onEnd: a.attemptEnded}
-	g := &grant{process: p, doSpan: span{key: key}}
-	ctx, g.cancelDo = p.drawCause(ctx)
-	a.ctx = g.doSpan.attach(a.span.attach(ctx, "acquire"), "release")
+	a.base = p.drawContext(ctx)
+	g := &grant{process: p, doSpan: span{key: key}, doContext: a.base}
+	a.ctx = g.doSpan.attach(a.span.attach(a.base, "acquire"), "release")
 	if !wire03.ValidKey([]byte(key)) || max(wait, lease) > durationMax {
 		a.options = client.AcquireOptions{Wait: wait, Lease: lease} // A shortfall could make the options valid.
 		a.checkRefusal()

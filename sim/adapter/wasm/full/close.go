@@ -34,9 +34,13 @@ func (p *process) close() {
 				p.checkStats()
 			}
 		})
-		impatient, cancel := context.WithTimeout(context.Background(), oneOf(p, "close-for", time.Millisecond, 0))
+	}
+	if !p.oneIn("patient-close", 4) {
+		impatient := p.drawContext(p.open)
+		stop := p.endAfter(impatient, oneOf(p, "close-for", time.Millisecond, 0, time.Millisecond, p.closeGrace/4))
 		p.closeWith(impatient)
-		cancel()
+		stop()
+		impatient.cancel()
 	}
 
 	err := p.closeWith(context.Background())
@@ -99,6 +103,8 @@ func (p *process) closeWith(ctx context.Context) error {
 	}
 	if ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
 		p.checkShutdown(which, err)
+	} else {
+		p.checkContextError(ctx, err)
 	}
 
 	s := span{key: "key"}

@@ -9,7 +9,7 @@ import (
 	"ticketing/client"
 )
 
-// errCause is part of every cause that drawCause gives a context. A call's error must match it.
+// errCause is part of every cause that drawContext gives a context. A call's error must match it.
 var errCause = errors.New("the caller's cause")
 
 // causes lists the causes with which a context may end. As in an errgroup, some include the error of another call,
@@ -20,13 +20,47 @@ var causes = [...]error{
 	errors.Join(errCause, client.ErrIndeterminate, client.ErrBusy),
 }
 
-// drawCause returns a context that ends like ctx, but often with a cause. The function cancels it if it can be done.
-func (p *process) drawCause(ctx context.Context) (context.Context, context.CancelFunc) {
-	if ctx.Done() == nil {
-		return ctx, func() {}
+// A callContext is the context of one call, which this guest can end itself. The workload times its cancellations and
+// deadlines from the start of a call, so they seldom fall into a short wait, such as the pause of a Retry.
+type callContext struct {
+	context.Context
+	cancel  context.CancelFunc // does nothing if the context can never be done
+	expires bool               // Err reports a cancellation as an expired deadline
+}
+
+// Err implements [context.Context].
+func (c *callContext) Err() error {
+	err := c.Context.Err()
+	if err != nil && c.expires {
+		return context.DeadlineExceeded
+	}
+	return err
+}
+
+// end cancels c or lets it expire, unless it is already done.
+func (p *process) end(c *callContext) {
+	if c.Err() == nil {
+		c.expires = p.oneIn("expiring", 2)
+		c.cancel()
+	}
+}
+
+// endAfter ends c after the given delay, unless stop is called first. Without a delay, c is done on return.
+func (p *process) endAfter(c *callContext, delay time.Duration) (stop func() bool) {
+	if delay == 0 {
+		p.end(c)
+	}
+	return time.AfterFunc(delay, func() { p.end(c) }).Stop
+}
+
+// drawContext returns a context that ends like ctx, but often with a cause.
+func (p *process) drawContext(ctx context.Context) *callContext {
+	if ctx.Done() == nil && !p.oneIn("endable", 2) { // The client may take another path if ctx can never be done.
+		return &callContext{Context: ctx, cancel: func() {}}
 	}
 	if !p.oneIn("with-cause", 2) {
-		return context.WithCancel(ctx)
+		ctx, cancel := context.WithCancel(ctx)
+		return &callContext{Context: ctx, cancel: cancel}
 	}
 	cause := oneOf(p, "cause", causes[:]...)
 	caused, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
@@ -43,19 +77,7 @@ func (p *process) drawCause(ctx context.Context) (context.Context, context.Cance
 	}
 	forward()
 	context.AfterFunc(ctx, forward)
-	return caused, func() { cancel(cause) }
-}
-
-// An expiringContext reports its cancellation as an expired deadline. The workload gives no deadline to a release, so
-// this is how a release's context expires.
-type expiringContext struct{ context.Context }
-
-// Err implements [context.Context].
-func (c expiringContext) Err() error {
-	if c.Context.Err() != nil {
-		return context.DeadlineExceeded
-	}
-	return nil
+	return &callContext{Context: caused, cancel: func() { cancel(cause) }}
 }
 
 // expectBy starts watching an operation that must end as soon as ctx is done. Call isLate once, when the operation

@@ -42,9 +42,9 @@ type grant struct {
 
 	// leave ends the Do callback and waits for Do. It is nil unless the callback is running. Its second result is false
 	// if Do ended in a panic or runtime.Goexit instead of returning.
-	leave    func() (client.Ending, bool)
-	doSpan   span               // the release that Do makes
-	cancelDo context.CancelFunc // cancels the context of the call to Do
+	leave     func() (client.Ending, bool)
+	doSpan    span         // the release that Do makes
+	doContext *callContext // the context of the call to Do
 }
 
 func (g *grant) id() grantID { return grantID{g.Key(), g.Token()} }
@@ -68,6 +68,9 @@ func (g *grant) enter(ctx context.Context, do func(body) (client.Ending, error))
 		}
 		g.Grant = lock
 		g.bodies = append(g.bodies, g)
+		if g.oneIn("end-in-body", 8) { // The callback keeps the lock, whatever happens to its context.
+			g.end(g.doContext)
+		}
 		entered <- nil
 		<-held.Done()
 		bodyErr = end()
@@ -156,7 +159,7 @@ var endingNames = map[client.Ending]string{client.Released: "released", client.L
 // releaseByDo ends the Do callback and returns the result of Do's release. w must be watching the grant.
 func (g *grant) releaseByDo(w *watch) client.Ending {
 	if g.oneIn("cancel-do", 2) { // The release must ignore the context.
-		w.onRequest = g.cancelDo
+		w.onRequest = func() { g.end(g.doContext) }
 	}
 	ending, returned := g.leave()
 
@@ -179,12 +182,10 @@ func (g *grant) releaseByDo(w *watch) client.Ending {
 func (g *grant) releaseDirectly(ctx context.Context, w *watch) (ending client.Ending, failure trace.Outcome) {
 	s := span{key: g.Key()}
 	g.drawPanic(&s)
-	ctx, cancel := g.drawCause(ctx)
-	defer cancel()
-	ctx = s.attach(ctx, "release")
-	if g.oneIn("expiring", 2) {
-		ctx = expiringContext{ctx}
-	}
+	base := g.drawContext(ctx)
+	defer base.cancel()
+	base.expires = g.oneIn("expiring", 2) // The workload gives no deadline to a release.
+	ctx = s.attach(base, "release")
 
 	wasDone := ctx.Err() != nil
 	isLate := g.expectBy(ctx)

@@ -3,8 +3,9 @@
 //	ticketsim sweep --client full
 //
 // Each workload call goes through Acquire or Do, either directly or via a Retry. The guest also draws the number of
-// tries, the cause of a context, how a Do callback ends, when the Trace hook panics, and when Stats is called. Most
-// processes log to stderr at Debug level.
+// tries, the cause of a context, how a Do callback ends, when the Trace hook panics, and when Stats is called. It also
+// ends contexts where the workload seldom does: in a Retry's pause, in a Do callback, and during Close. Most processes
+// log to stderr at Debug level.
 //
 // The simulator checks the client's external behavior as it does for any other client, and sees each attempt of a Retry
 // as a call of its own. This guest checks what the API's doc comments promise beyond that:

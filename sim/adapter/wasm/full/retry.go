@@ -98,8 +98,13 @@ func (a *acquire) attemptEnded(err error) {
 	// The pause also ends with the budget, once Close has taken effect, and with the context.
 	pause, cancel := context.WithTimeout(a.accepting, min(a.backoff()*3/2, time.Until(t.first.Add(a.options.Wait))))
 	overruns, ignoresContext := a.expectBy(pause), a.expectBy(a.ctx)
+	keepContext := func() bool { return false }
+	if a.oneIn("end-in-pause", 4) {
+		keepContext = a.endAfter(a.base, oneOf(a.process, "end-in-pause-after", 0, a.backoff()/4))
+	}
 	t.pauseIsLate = func() bool {
 		defer cancel()
+		keepContext() // The simulator would not know why the next attempt ends.
 		// A Retry that was held up starts its timer late, but that does not postpone its context.
 		return ignoresContext() || overruns() && !a.wasDelayedSince(t.ended)
 	}
