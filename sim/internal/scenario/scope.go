@@ -25,7 +25,7 @@ var Scopes = [...]Scenario{
 		About: "Three callers compete for one key: they hold it, queue, time out, cancel, or are refused as Busy."},
 	{Name: "waiters", draw: waiters,
 		Goal:  Goal{queued, queued, timedOut, granted},
-		About: "Two waiters with different waits queue behind a holder, so the later one can time out first."},
+		About: "Two waiters queue behind a holder, and the later can time out first; a handshake may outlast them."},
 	{Name: "lease-expiry", draw: leaseExpiry,
 		Goal:  Goal{expired, granted},
 		About: "A lease expires while another client waits; the holder releases early or late; one connection reset."},
@@ -197,6 +197,10 @@ func queue(p *builder) {
 	p.Workload.Hold = window(0, 1200*ms) // ends before or after the wait, but within the lease
 	p.Rates[fault.Cancel] = enabled
 	p.Workload.CancelIn = p.Workload.Hold
+
+	// A held reply arrives after the wait and the grace period, so each kind of reply can find its acquire abandoned.
+	p.Server.HoldReply = exactly(1600 * ms)
+	once(p, fault.HoldReply)
 }
 
 func waiters(p *builder) {
@@ -210,6 +214,11 @@ func waiters(p *builder) {
 	// With a late reply, one of three different timers fires, so their order matters.
 	p.Server.HoldReply = exactly(700 * ms)
 	once(p, fault.HoldReply)
+
+	// With a late challenge, the acquires are written after their waits, one of which is over by more than two seconds.
+	p.Server.ChallengeDelay = exactly(3100 * ms)
+	p.Core.DialTimeout, p.Core.ConnectTimeout = 4*time.Second, 4*time.Second
+	once(p, fault.LateChallenge)
 }
 
 func leaseExpiry(p *builder) {
