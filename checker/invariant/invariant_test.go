@@ -114,7 +114,7 @@ func TestPolicyRuleIsBrokenUnderAnotherName(t *testing.T) {
 		"dial, open, challenge, wrong digest":          rule.Handshake,
 		"acquire, dial, step, not-sent cause=deadline": rule.Deadline,
 		"acquire, dial, step, hang up at=1ms":          rule.Deadline,
-		"[sent], hang up at=1500ms":                    rule.Overdue,
+		"[sent], hang up at=1501ms":                    rule.Overdue,
 		"close, closed, step, dial":                    rule.ShutDown,
 	} {
 		require.True(t, play(t, "Core: "+script).Score().Broken.Has(want), script)

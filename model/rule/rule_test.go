@@ -35,8 +35,8 @@ func TestTable(t *testing.T) {
 	require.Zero(t, rule.KindOf("no-such-rule"))
 }
 
-// ruleDefinition matches the start of a rule's text in POLICY.md.
-var ruleDefinition = regexp.MustCompile("(?m)^- \\*\\*`([a-z-]+)`\\*\\*: ")
+// ruleDefinition matches the start of a rule's text in POLICY.md, and the dagger of a rule that has no invariant.
+var ruleDefinition = regexp.MustCompile("(?m)^- \\*\\*`([a-z-]+)`\\*\\*(†?): ")
 
 func TestPolicyDefinesEveryPolicyRule(t *testing.T) {
 	page, err := os.ReadFile("../../client/POLICY.md")
@@ -45,6 +45,8 @@ func TestPolicyDefinesEveryPolicyRule(t *testing.T) {
 	var defined, listed []string
 	for _, m := range ruleDefinition.FindAllStringSubmatch(string(page), -1) {
 		defined = append(defined, m[1])
+		require.Equal(t, rule.SetOf(m[1]) == 0, m[2] != "",
+			"client/POLICY.md must mark %s with † if, and only if, model/rule/rule.go has no constant for it", m[1])
 	}
 	for _, r := range rule.All {
 		if r.Kind == rule.Policy {

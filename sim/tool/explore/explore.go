@@ -25,13 +25,13 @@ const MaxDepth = cluster.ScopeStepsMax
 // CannotFail lists the invariants that the model checker cannot verify because its runs are too short. Only sweeps can
 // verify them:
 //
-//   - rule.Progress, rule.Recovers and rule.Proven apply only after faults stop or after a long idle period.
+//   - rule.Progress and rule.Recovers apply only after faults stop or after a long idle period.
 //   - rule.Paced applies only after dozens of consecutive dials.
 //   - rule.Stall applies only after twice the client's longest timeout. By then, the callers have closed the client.
 //
 // These invariants never appear in Report.Rules. If one is violated nonetheless, the search still reports the
 // violation.
-const CannotFail rule.Set = 1<<rule.Stall | 1<<rule.Paced | 1<<rule.Recovers | 1<<rule.Progress | 1<<rule.Proven
+const CannotFail rule.Set = 1<<rule.Stall | 1<<rule.Paced | 1<<rule.Recovers | 1<<rule.Progress
 
 // Options configures a search.
 type Options struct {
