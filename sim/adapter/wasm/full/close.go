@@ -120,7 +120,7 @@ func (p *process) closeWith(ctx context.Context) error {
 func (p *process) checkShutdown(which closeCall, err error) {
 	switch {
 	case err != nil && !errors.Is(err, client.ErrUnreleased):
-		fail(p.env, adapter.PropertyCloseLeak, "Close fails", which, err)
+		p.fail("Close returns an error that matches neither ErrUnreleased nor the error of its context", which, err)
 	case err == nil && p.monitor.tracker.abandoned():
 		p.fail("Close does not say that a release was left undone", which)
 	case err != nil && !p.monitor.tracker.abandoned():

@@ -105,8 +105,10 @@ func (a *acquire) attemptEnded(err error) {
 	t.pauseIsLate = func() bool {
 		defer cancel()
 		keepContext() // The simulator would not know why the next attempt ends.
-		// A Retry that was held up starts its timer late, but that does not postpone its context.
-		return ignoresContext() || overruns() && !a.wasDelayedSince(t.ended)
+		if ignoresContext() {
+			a.fail("Retry keeps pausing after its context is done", a.ctx.Err())
+		}
+		return overruns() && !a.wasDelayedSince(t.ended) // A Retry that was held up starts its timer late.
 	}
 }
 
@@ -117,8 +119,8 @@ func (a *acquire) endPause() {
 		a.fail("Retry pauses for too long",
 			fmt.Sprintf("it paused for %v after attempt %d, whose backoff is %v ± 50%%",
 				time.Since(t.ended), a.span.ended, a.backoff()),
-			fmt.Sprintf("it is now %v into a wait of %v; the context is done: %t; Close was called: %t",
-				time.Since(a.called), a.options.Wait, a.ctx.Err() != nil, !a.closeCalled.IsZero()))
+			fmt.Sprintf("it is now %v into a wait of %v; Close was called: %t",
+				time.Since(a.called), a.options.Wait, !a.closeCalled.IsZero()))
 	}
 	t.pauseIsLate = nil
 }
