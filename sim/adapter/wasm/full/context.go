@@ -46,11 +46,20 @@ func (p *process) end(c *callContext) {
 }
 
 // endAfter ends c after the given delay, unless stop is called first. Without a delay, c is done on return.
-func (p *process) endAfter(c *callContext, delay time.Duration) (stop func() bool) {
+func (p *process) endAfter(c *callContext, delay time.Duration) (stop func()) {
 	if delay == 0 {
 		p.end(c)
 	}
-	return time.AfterFunc(delay, func() { p.end(c) }).Stop
+	stopped := false
+	timer := time.AfterFunc(delay, func() {
+		if !stopped { // The timer may already have fired when stop is called.
+			p.end(c)
+		}
+	})
+	return func() {
+		stopped = true
+		timer.Stop()
+	}
 }
 
 // drawContext returns a context that ends like ctx, but often with a cause.

@@ -98,7 +98,7 @@ func (a *acquire) attemptEnded(err error) {
 	// The pause also ends with the budget, once Close has taken effect, and with the context.
 	pause, cancel := context.WithTimeout(a.accepting, min(a.backoff()*3/2, time.Until(t.first.Add(a.options.Wait))))
 	overruns, ignoresContext := a.expectBy(pause), a.expectBy(a.ctx)
-	keepContext := func() bool { return false }
+	keepContext := func() {}
 	if a.oneIn("end-in-pause", 4) {
 		keepContext = a.endAfter(a.base, oneOf(a.process, "end-in-pause-after", 0, a.backoff()/4))
 	}
