@@ -61,7 +61,7 @@ import (
 var traits = trace.Traits{Shutdown: true}
 
 const (
-	// TLS is slow, so only tlsShare out of every tlsOutOf processes use it.
+	// TLS is slow, so only tlsShare out of every tlsOutOf processes use it; see drawTLS.
 	tlsShare, tlsOutOf = 6, 128
 	// On average, one in logOneIn processes has its log searched for the secret.
 	logOneIn = 4
@@ -118,7 +118,7 @@ func start(env *guest.Env) (*guest.Client, error) {
 	if p.traced = !p.oneIn("no-trace", 8); p.traced {
 		o.Trace = p.traceRequest
 	}
-	if env.Choose("tls", tlsOutOf) >= tlsOutOf-tlsShare {
+	if p.drawTLS() {
 		t.tls, o.TLS = newTLSNodes(env)
 		m.pieceMax = tlsRecordMax
 	}
@@ -140,6 +140,16 @@ func start(env *guest.Env) (*guest.Client, error) {
 	var err error
 	p.client, err = client.New(o)
 	return &guest.Client{Acquire: p.acquire, Close: p.close, CheckLeaks: true}, err
+}
+
+// drawTLS decides whether the process uses TLS. An address with a zone is the hardest to turn into a server name, and
+// so rare that it would otherwise meet TLS in only one of several hundred runs.
+func (p *process) drawTLS() bool {
+	share := tlsShare
+	if strings.Contains(p.env.Addrs[0], "%") {
+		share = tlsOutOf / 4
+	}
+	return p.env.Choose("tls", tlsOutOf) >= tlsOutOf-share
 }
 
 func (p *process) oneIn(name string, n int) bool { return p.env.Choose(name, n) == n-1 }
