@@ -106,7 +106,7 @@ func TestReportCoversOnlyCurrentClient(t *testing.T) {
 	requireStatus(t, 1, nightly(repo, "2s", "sweep", "report"))
 
 	printed := requireStatus(t, 0, nightly(repo, "2s"), "CLIENT=./sim/example", "NIGHT=2")
-	require.Contains(t, printed, 
+	require.Contains(t, printed,
 		"other nights: findings/full-shard-0, findings/long-shard-0, findings/shard-0, findings/steps/sweep.")
 	require.Regexp(t, `(?m)^starting seed \d+, build \w{16}, go1\.\d+`, printed)
 	requireStatus(t, 0, nightly(repo, "2s", "report"), "CLIENT=./sim/example", "NIGHT=2")
