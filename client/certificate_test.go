@@ -101,7 +101,7 @@ func TestLeadersCertificateIsNamed(t *testing.T) {
 				require.NotErrorIs(t, err, client.ErrNoLeader)
 			}
 			require.NoError(t, c.Close(background))
-			require.Equal(t, 1, strings.Count(warnings.String(), "failed to verify"), warnings)
+			require.Equal(t, 1, strings.Count(warnings.String(), `"connection ended" addr=node0`), warnings)
 		})
 	}
 }

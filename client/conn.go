@@ -29,15 +29,15 @@ type conn struct {
 	running  sync.WaitGroup // goroutines that may still be calling the transport
 
 	// The remaining fields are owned by the I/O loop.
-	opened        bool     // the dial succeeded
-	received      bool     // at least one byte has arrived
-	digestSent    bool     // the first write, which answers the challenge, has started
-	handshakeDone bool     // a second write has started, so the handshake succeeded
-	failure       *failure // why the connection ended or was closed; nil until then
-	ended         bool     // the core has been given InputClosed
-	writing       bool     // a write is in flight
-	writeBuf      []byte   // copy of the last write, which a slow transport may read after the core reuses its buffer
-	writeErr      error    // error from the last write
+	opened        bool       // the dial succeeded
+	received      bool       // at least one byte has arrived
+	handshakeDone bool       // the node has passed a leader check
+	handshakeAt   demux.Time // when handshakeDone was set
+	failure       *failure   // why the connection ended or was closed; nil until then
+	ended         bool       // the core has been given InputClosed
+	writing       bool       // a write is in flight
+	writeBuf      []byte     // copy of the last write, which a slow transport may read after the core reuses its buffer
+	writeErr      error      // error from the last write
 }
 
 const (

@@ -185,7 +185,7 @@ func TestDialFailureIsNamedAndLoggedOnce(t *testing.T) {
 				require.EqualError(t, err, notSent+"timed out: cannot connect to locks.test:5225: "+obstacle)
 			}
 			require.NoError(t, c.Close(background))
-			require.Equal(t, 1, strings.Count(warnings.String(), "\n"), warnings)
+			require.Equal(t, 1, strings.Count(warnings.String(), "connection ended"), warnings)
 			require.Contains(t, warnings.String(), obstacle)
 		})
 	}
@@ -207,7 +207,7 @@ func TestEachNewDialFailureIsLogged(t *testing.T) {
 			{hosts: []host{dropsPackets}}, {hosts: []host{frozen}},
 			{hosts: []host{refuses}}, // not new
 			{hosts: []host{healthy}, server: s},
-			{hosts: []host{refuses}}, // new, because the client has got through since
+			{hosts: []host{refuses}}, // a new outage
 		} {
 			n.Store(&next)
 			s.Network.Reset()
@@ -218,8 +218,8 @@ func TestEachNewDialFailureIsLogged(t *testing.T) {
 		require.NoError(t, c.Close(background))
 		lines := strings.Split(strings.TrimSpace(warnings.String()), "\n")
 		want := []string{
-			syscall.ECONNREFUSED.Error(), syscall.EHOSTUNREACH.Error(), "no such host", "the lookup of its name",
-			"it takes too long", "has not sent a challenge", syscall.ECONNREFUSED.Error(),
+			syscall.ECONNREFUSED.Error(), "leader unavailable", syscall.EHOSTUNREACH.Error(), "no such host",
+			"the lookup of its name", "it takes too long", "has not sent a challenge", "leader unavailable",
 		}
 		require.Len(t, lines, len(want))
 		for i, obstacle := range want {

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -32,11 +31,10 @@ type failureHistory struct {
 	last   *failure            // the most recent failure
 	byAddr map[string]*failure // the most recent failure for each address
 	leader string              // the address to blame if the leader is unreachable, or ""; see add
-	warned map[failureKey]bool // failures already logged at Warn
 }
 
-// A failureKey identifies a kind of failure at one address, for deduplicating warnings. Error messages make poor keys:
-// an expired-certificate message, for example, includes the current time.
+// A failureKey identifies a kind of failure at one address, so that the log can tell a repeat. Error messages make poor
+// keys: an expired-certificate message, for example, includes the current time.
 type failureKey struct {
 	addr                 string
 	why                  demux.Reason
@@ -95,14 +93,17 @@ var failures = [demux.NumReasons]failure{
 
 // fail records and logs why c failed. If the node redirected the client, leader is the redirect target.
 func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
+	kind := failureKey{addr: c.addr, why: why, network: kindOf(network)}
+	kind.lookingUp, kind.connected = c.progress.lookingUp.Load(), c.progress.connected.Load()
+
 	f := failures[why]
 	f.addr = c.addr
 	f.network = network
 	f.text = strings.Replace(f.text, "%", c.addr, 1)
 	switch {
-	case why == demux.ReasonDial && c.progress.lookingUp.Load():
+	case why == demux.ReasonDial && kind.lookingUp:
 		f.text = "cannot connect to " + c.addr + ": the lookup of its name takes too long"
-	case why == demux.ReasonDial && c.progress.connected.Load(), why == demux.ReasonDeadline && c.writing:
+	case why == demux.ReasonDial && kind.connected, why == demux.ReasonDeadline && c.writing:
 		f.text = c.addr + c.waitingFor()
 	case why == demux.ReasonLost && !c.received: // with TLS 1.3, a rejected client certificate looks like this
 		f.level = slog.LevelWarn
@@ -133,37 +134,26 @@ func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 	if why == demux.ReasonAuth {
 		l.refusal = &f
 	}
-	if why == demux.ReasonShut {
-		l.log.Info("connection ended", "addr", c.addr, "generation", c.gen, "error", f.text)
-		return // keep the previous connection's failure for Close to report
+	if why != demux.ReasonShut { // keep the previous connection's failure for Close to report
+		l.history.add(&f, why, string(leader))
 	}
-
-	level := f.level
-	o := failureKey{addr: c.addr, why: why, network: kindOf(network)}
-	o.lookingUp, o.connected = c.progress.lookingUp.Load(), c.progress.connected.Load()
-	if level == slog.LevelWarn && l.history.warned[o] {
-		level = slog.LevelDebug
-	}
-	l.log.Log(context.Background(), level, "connection ended", "addr", c.addr, "generation", c.gen, "error", f.text)
-
-	l.history.add(&f, o, string(leader))
 	if why == demux.ReasonLost && len(l.calls) == 0 {
 		l.history.last = nil // losing an idle connection does not explain a later error
 	}
+	l.logFailure(c, kind)
 }
 
 // add records a failure. leader is the leader address reported by the node, if any.
-func (s *failureHistory) add(f *failure, o failureKey, leader string) {
+func (s *failureHistory) add(f *failure, why demux.Reason, leader string) {
 	if s.byAddr == nil {
-		s.byAddr, s.warned = map[string]*failure{}, map[failureKey]bool{}
+		s.byAddr = map[string]*failure{}
 	}
 	s.last = f
 	s.byAddr[f.addr] = f
-	s.warned[o] = s.warned[o] || f.level == slog.LevelWarn
 	switch {
 	case f.reason == ErrNotConfigured:
 		s.leader = f.addr // the client never dials an unconfigured leader, so report the redirect itself
-	case o.why == demux.ReasonMoved, o.why == demux.ReasonNoLeader:
+	case why == demux.ReasonMoved, why == demux.ReasonNoLeader:
 		s.leader = leader
 	}
 }

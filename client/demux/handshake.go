@@ -57,6 +57,12 @@ func (m *Machine) handleCheckReply(c *conn) {
 	m.postponeFailover(c)
 }
 
+// HandshakeDone reports whether the current connection has passed its first leader check.
+func (m *Machine) HandshakeDone() bool {
+	c := m.current()
+	return c != nil && c.handshakeDone
+}
+
 // prove records that c's node answered a request, which is the only reliable sign of a working node (rule proven). It
 // resets the backoffs and the dial timeout. If c later closes, we redial the same node unless we have a leader hint.
 func (m *Machine) prove(c *conn) {

@@ -1,0 +1,204 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client"
+	"ticketing/client/clienttest"
+)
+
+// A logged is a client of three nodes whose log is kept at slog's default level.
+type logged struct {
+	*clienttest.Server
+	client *client.Client
+	addrs  []string
+	down   [3]atomic.Bool // the node refuses dials
+
+	mu  sync.Mutex
+	log strings.Builder
+}
+
+func withLog(t *testing.T, test func(t *testing.T, l *logged)) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &logged{Server: clienttest.New(clienttest.Options{Nodes: 3})}
+		t.Cleanup(l.Close)
+		o := l.ClientOptions()
+		dial := o.Dial
+		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			for node := range l.down {
+				if l.down[node].Load() && addr == l.addrs[node] {
+					return nil, errors.New("connection refused")
+				}
+			}
+			return dial(ctx, addr)
+		}
+		o.Grace, o.Logger = 0, slog.New(slog.NewTextHandler(l, nil))
+		l.addrs, l.client = o.Addrs, start(t, o)
+		require.NoError(t, l.do(time.Hour))
+		require.Empty(t, l.take())
+		test(t, l)
+	})
+}
+
+func (l *logged) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.log.Write(p)
+}
+
+// take returns what was logged since the last call.
+func (l *logged) take() string {
+	synctest.Wait()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	defer l.log.Reset()
+	return l.log.String()
+}
+
+// do calls Do with the given timeout.
+func (l *logged) do(timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(background, timeout)
+	defer cancel()
+	nothing := func(context.Context, *client.Grant) error { return nil }
+	_, err := l.client.Do(ctx, "key", client.AcquireOptions{Lease: time.Second}, nothing)
+	return err
+}
+
+// requireRecovery checks that the log's last record, and no other, says that the given node serves the client.
+func (l *logged) requireRecovery(t *testing.T, log string, node int) {
+	t.Helper()
+	require.Equal(t, 1, strings.Count(log, "leader available"), log)
+	require.True(t, strings.HasSuffix(log, `level=INFO msg="leader available" addr=`+l.addrs[node]+"\n"), log)
+}
+
+func TestOutageWarnsOnce(t *testing.T) {
+	stall := func(stage clienttest.Stall) func(*logged, bool) {
+		return func(l *logged, on bool) {
+			if l.SetStall(0, clienttest.NoStall); on {
+				l.SetStall(0, stage)
+			}
+		}
+	}
+	outages := map[string]func(l *logged, on bool){
+		"no leader": func(l *logged, on bool) {
+			if l.SetLeader(0); on {
+				l.SetLeader(-1)
+			}
+		},
+		"the leader is down": func(l *logged, on bool) {
+			l.down[0].Store(on)
+			l.SetLeader(1) // This closes the client's connection.
+			l.SetLeader(0)
+		},
+		"the leader is frozen":             stall(clienttest.BeforeChallenge),
+		"the leader passes only the check": stall(clienttest.AfterHandshake),
+	}
+	for name, set := range outages {
+		for _, timeout := range []time.Duration{200 * time.Millisecond, time.Hour} {
+			t.Run(name+"/"+timeout.String(), func(t *testing.T) {
+				withLog(t, func(t *testing.T, l *logged) {
+					set(l, true)
+					failFor := func(d time.Duration) {
+						for began := time.Now(); time.Since(began) < d; time.Sleep(time.Second) {
+							require.Error(t, l.do(timeout))
+						}
+					}
+					failFor(2 * defaults.ConnectTimeout)
+					log := l.take()
+					require.Equal(t, 1, strings.Count(log, `level=WARN msg="leader unavailable"`), log)
+					require.NotContains(t, log, "leader available")
+
+					failFor(time.Minute)
+					l.take() // By now, every node has failed in every way that it can.
+					failFor(10 * time.Minute)
+					require.Empty(t, l.take())
+
+					set(l, false)
+					for range 5 {
+						l.do(time.Hour) // The first may still meet the outage.
+					}
+					l.requireRecovery(t, l.take(), 0)
+				})
+			})
+		}
+	}
+}
+
+func TestOneLongWaitWarnsAndRecovers(t *testing.T) {
+	withLog(t, func(t *testing.T, l *logged) {
+		_, _, err := l.client.Acquire(background, "ledger", client.AcquireOptions{Lease: time.Hour})
+		require.NoError(t, err)
+		l.SetLeader(-1)
+		synctest.Wait()
+		go l.client.Acquire(background, "ledger", within(time.Hour))
+		time.Sleep(defaults.ConnectTimeout - time.Millisecond)
+		require.NotContains(t, l.take(), "WARN")
+		time.Sleep(defaults.ConnectTimeout)
+		require.Contains(t, l.take(), "leader unavailable")
+
+		l.SetLeader(0)
+		time.Sleep(3 * defaults.ConnectTimeout)
+		l.requireRecovery(t, l.take(), 0)
+	})
+}
+
+func TestNewLeaderIsNoWarning(t *testing.T) {
+	for name, change := range map[string]func(l *logged){
+		"at once": func(l *logged) { l.SetLeader(2) },
+		"after an election": func(l *logged) {
+			l.SetLeader(-1)
+			time.AfterFunc(3*time.Second, func() { l.SetLeader(2) })
+		},
+		"after a crash": func(l *logged) {
+			l.down[0].Store(true)
+			l.SetLeader(-1)
+			time.AfterFunc(3*time.Second, func() { l.SetLeader(2) })
+		},
+		"long before the next call": func(l *logged) {
+			l.SetLeader(-1)
+			l.do(time.Second)
+			l.SetLeader(2)
+			time.Sleep(time.Hour)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withLog(t, func(t *testing.T, l *logged) {
+				time.Sleep(time.Hour)
+				change(l)
+				synctest.Wait()
+				require.NoError(t, l.do(time.Hour))
+				log := l.take()
+				require.NotContains(t, log, "WARN")
+				require.LessOrEqual(t, strings.Count(log, "connection ended"), 2*len(l.addrs), log)
+				l.requireRecovery(t, log, 2)
+			})
+		})
+	}
+}
+
+// Callers that keep giving up on a held lock get no reply for a long time, although the service works.
+func TestImpatientCallersAreNoOutage(t *testing.T) {
+	withLog(t, func(t *testing.T, l *logged) {
+		_, _, err := l.client.Acquire(background, "key", client.AcquireOptions{Lease: time.Hour})
+		require.NoError(t, err)
+		for range 100 {
+			ctx, cancel := context.WithCancel(background)
+			time.AfterFunc(500*time.Millisecond, cancel)
+			_, _, err := l.client.Acquire(ctx, "key", minute)
+			require.ErrorIs(t, err, client.ErrIndeterminate)
+			require.Error(t, l.do(time.Microsecond))
+		}
+		require.NotContains(t, l.take(), "leader")
+	})
+}
