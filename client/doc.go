@@ -4,9 +4,12 @@
 //	c, err := client.New(client.Options{Addrs: []string{"a:5225", "b:5225"}, Secret: secret, TLS: config})
 //	...
 //	o := client.AcquireOptions{Wait: time.Second, Lease: 10 * time.Second}
-//	_, err = c.Do(ctx, "ledger", o, func(ctx context.Context, g *client.Grant) error {
+//	ending, err := c.Do(ctx, "ledger", o, func(ctx context.Context, g *client.Grant) error {
 //		return ledger.Write(ctx, g.Token(), change)
 //	})
+//	if ending == client.Lost || ending == client.Gone {
+//		// The lease may have expired while the function ran, even if err is nil.
+//	}
 //
 // [Client.Do] acquires the lock, calls the function and releases the lock. To perform these steps separately, use
 // [Client.Acquire] and [Grant.Release]. All calls on a Client share one connection.
@@ -38,6 +41,15 @@
 //	Close                      CloseGrace, including the wait for running Do calls
 //
 // For an acquire, Grace is extended by 0.1% of the wait. A transport that is slow to abort a write adds up to 50ms.
+//
+// # Leases
+//
+// A lease cannot be renewed, because the protocol has no such request. Locks are not reentrant either: acquiring a key
+// that you hold waits for your own grant to end, like any other caller.
+//
+// Nothing interrupts your work when a lease expires, and Do returns no error for it. Only the [Ending] tells you. For a
+// long job, either choose a lease that outlasts it, which is also how long a crash blocks everyone else, or divide the
+// job into steps that each acquire the lock. Another caller may get the lock between two steps.
 //
 // # Safety
 //

@@ -66,8 +66,15 @@ func ExampleClient_Do() {
 	var l ledger
 	ending, err := c.Do(ctx, "ledger", client.AcquireOptions{Wait: time.Second, Lease: 10 * time.Second},
 		func(_ context.Context, g *client.Grant) error { return l.write(g.Token(), "written") })
-	fmt.Println(ending, err)
+	switch {
+	case err != nil:
+		fmt.Println("the lock was not granted, or the function failed:", err)
+	case ending == client.Lost, ending == client.Gone:
+		fmt.Println("the lease may have expired while the function ran: check any work that was not fenced")
+	default:
+		fmt.Println(ending)
+	}
 	// Output:
 	// written
-	// released <nil>
+	// released
 }
