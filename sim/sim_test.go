@@ -73,11 +73,11 @@ func (f *faulty) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	return effects
 }
 
-func (f *faulty) Leaks() int {
+func (f *faulty) FindLeak() *demux.Leak {
 	if f.property == adapter.PropertySlotLeak {
-		return 1
+		return &demux.Leak{Problem: "a slot is lost"}
 	}
-	return 0
+	return nil
 }
 
 func (f *faulty) CopyFrom(from demux.Core) {

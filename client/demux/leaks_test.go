@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Leaks detects tables that contradict each other or exceed their limits.
-func TestLeaksDetectsCorruption(t *testing.T) {
+// FindLeak names tables that contradict each other or exceed their limits.
+func TestFindLeakNamesCorruption(t *testing.T) {
 	busy := func() *Machine {
 		m, err := New(Options{Addrs: []string{"a:1"}})
 		require.NoError(t, err)
@@ -23,25 +23,36 @@ func TestLeaksDetectsCorruption(t *testing.T) {
 		m.Step(0, &Input{Kind: InputRelease, Op: 9, Key: "k", Token: 7})
 		return m
 	}
-	require.Zero(t, busy().Leaks())
-	require.Zero(t, new(Machine).Leaks())
-	for name, corrupt := range map[string]func(m *Machine){
-		"requests":          func(m *Machine) { m.pending.reqs.free = nil },
-		"no timer":          func(m *Machine) { m.pending.disarm(m.pending.all.head(acquires)) },
-		"callers":           func(m *Machine) { m.pending.calls.add(call{}) },
-		"grants":            func(m *Machine) { m.held.grants.add(grant{}) },
-		"request index":     func(m *Machine) { m.pending.byID.n++ },
-		"acquire index":     func(m *Machine) { m.pending.acquireByOp.n-- },
-		"call index":        func(m *Machine) { m.pending.callByOp.n-- },
-		"grant index":       func(m *Machine) { m.held.byID.n++ },
-		"too many held":     func(m *Machine) { m.opts.MaxHeld = m.held.len() - 1 },
-		"too many calls":    func(m *Machine) { m.opts.MaxReleases = 1 },
-		"held slots":        func(m *Machine) { m.pending.heldCalls-- },
-		"too many acquires": func(m *Machine) { m.opts.MaxAcquires = m.pending.all.len(acquires) - 1 },
-		"too many orphans":  func(m *Machine) { m.opts.MaxLane = -1 },
+	require.Nil(t, busy().FindLeak())
+	require.Nil(t, new(Machine).FindLeak())
+	for problem, corrupt := range map[string]func(m *Machine){
+		"pending.reqs":              func(m *Machine) { m.pending.reqs.free = nil },
+		"without a timer":           func(m *Machine) { m.pending.disarm(m.pending.all.head(acquires)) },
+		"pending.callByOp counts 3": func(m *Machine) { m.pending.calls.add(call{}) },
+		"held.grants":               func(m *Machine) { m.held.grants.add(grant{}) },
+		"pending.byID":              func(m *Machine) { m.pending.byID.n++ },
+		"pending.acquireByOp":       func(m *Machine) { m.pending.acquireByOp.n-- },
+		"pending.callByOp counts 2": func(m *Machine) { m.pending.callByOp.n-- },
+		"held.byID":                 func(m *Machine) { m.held.byID.n++ },
+		"MaxHeld":                   func(m *Machine) { m.opts.MaxHeld = m.held.len() - 1 },
+		"MaxReleases":               func(m *Machine) { m.opts.MaxReleases = 1 },
+		"pending.heldCalls":         func(m *Machine) { m.pending.heldCalls-- },
+		"MaxAcquires":               func(m *Machine) { m.opts.MaxAcquires = m.pending.all.len(acquires) - 1 },
+		"MaxLane":                   func(m *Machine) { m.opts.MaxLane = -1 },
 	} {
 		m := busy()
 		corrupt(m)
-		require.Positive(t, m.Leaks(), name)
+		require.NotNil(t, m.FindLeak(), problem)
+		require.Contains(t, m.FindLeak().Problem, problem)
+	}
+
+	const problem = "waits for a connection without a timer"
+	for s, want := range [...]Leak{
+		acquires: {Problem: problem, Key: "k", Op: 1, Owner: 1},
+		releases: {Problem: problem, Key: "k", Token: 1},
+	} {
+		m := busy()
+		m.pending.disarm(m.pending.all.head(side(s)))
+		require.Equal(t, &want, m.FindLeak())
 	}
 }

@@ -97,7 +97,7 @@ func (s *script) handshake(gen uint64) {
 // feed takes a step and prints its effects.
 func (s *script) feed(in *demux.Input) {
 	effects := slices.Clone(s.core.Step(s.now, in))
-	require.Zero(s.t, s.core.Leaks())
+	require.Nil(s.t, s.core.FindLeak())
 
 	slices.SortStableFunc(effects, func(a, b demux.Effect) int {
 		doneA, doneB := a.Kind == demux.EffectComplete, b.Kind == demux.EffectComplete

@@ -1,5 +1,7 @@
 package demux
 
+import "fmt"
+
 // Sizes holds the number of entries in each table of a Machine.
 type Sizes struct {
 	Acquires int // pending acquires, including any whose call has returned; at most Options.MaxAcquires
@@ -20,10 +22,21 @@ func (m *Machine) Sizes() Sizes {
 	}
 }
 
-// Leaks checks the Machine's tables and returns the number of problems found. It looks for tables that disagree with
-// each other, tables that exceed their limits, and requests that might never be freed. A nonzero result indicates a
-// bug.
-func (m *Machine) Leaks() int {
+// A Leak is a defect in a Machine's tables.
+type Leak struct {
+	// Problem says what is wrong. If Key is set, it continues a sentence that begins with the request's name.
+	Problem string
+
+	// These fields identify the request that has the problem. They are zero if no single request does.
+	Key   string
+	Op    OpID   // an acquire's call, unless it has returned
+	Owner uint64 // an acquire's owner ID
+	Token uint64 // a release's token
+}
+
+// FindLeak checks the Machine's tables, and returns the first defect that it finds, or nil. It looks for requests that
+// might never be freed, tables that disagree with each other, and tables that exceed their limits.
+func (m *Machine) FindLeak() *Leak {
 	p := &m.pending
 	h := &m.held
 	n := m.Sizes()
@@ -36,34 +49,59 @@ func (m *Machine) Leaks() int {
 			heldCalls++
 		}
 	}
-	acquireCallers, endless := 0, 0
+	acquireCallers := 0
 	for i := range p.reqs.slots {
 		r := &p.reqs.slots[i]
 		if r.op != 0 {
 			acquireCallers++
 		}
-		if r.seq != 0 && r.timer == 0 && r.stage != writing { // no timer or write completion will ever free r
-			endless++
+		if r.seq != 0 && r.timer == 0 && r.stage != writing {
+			return m.leakOf(r)
 		}
 	}
 
-	overLimit := max(0,
-		n.Acquires-o.MaxAcquires,
-		n.Releases-heldCalls-o.MaxReleases,
-		n.Lane-o.MaxLane,
-		n.Held+heldCalls-o.MaxHeld)
-
 	requests := n.Acquires + p.all.len(releases)
-	mismatched := distance(p.reqs.len(), requests) +
-		distance(p.byID.n, requests) +
-		distance(p.acquireByOp.n, acquireCallers) +
-		distance(p.callByOp.n, n.Releases) +
-		distance(p.heldCalls, heldCalls) +
-		distance(h.grants.len(), n.Held) +
-		distance(h.byID.n, n.Held)
+	for _, t := range [...]struct {
+		table     string
+		has, want int
+	}{
+		{"pending.reqs", p.reqs.len(), requests},
+		{"pending.byID", p.byID.n, requests},
+		{"pending.acquireByOp", p.acquireByOp.n, acquireCallers},
+		{"pending.callByOp", p.callByOp.n, n.Releases},
+		{"pending.heldCalls", p.heldCalls, heldCalls},
+		{"held.grants", h.grants.len(), n.Held},
+		{"held.byID", h.byID.n, n.Held},
+	} {
+		if t.has != t.want {
+			return &Leak{Problem: fmt.Sprintf("%s counts %d entries, but the other tables imply %d", t.table, t.has, t.want)}
+		}
+	}
 
-	return endless + overLimit + mismatched
+	for _, t := range [...]struct {
+		option     string
+		has, limit int
+	}{
+		{"MaxAcquires", n.Acquires, o.MaxAcquires},
+		{"MaxReleases", n.Releases - heldCalls, o.MaxReleases},
+		{"MaxLane", n.Lane, o.MaxLane},
+		{"MaxHeld", n.Held + heldCalls, o.MaxHeld},
+	} {
+		if t.has > t.limit {
+			return &Leak{Problem: fmt.Sprintf("%d entries count toward %s, which is %d", t.has, t.option, t.limit)}
+		}
+	}
+	return nil
 }
 
-// distance returns the absolute difference between two counts.
-func distance(a, b int) int { return max(a-b, b-a) }
+// leakOf describes a request that no timer or write completion will ever free.
+func (m *Machine) leakOf(r *request) *Leak {
+	leak := &Leak{Problem: "waits for a reply without a timer", Key: r.key, Token: r.id}
+	if r.stage == queued {
+		leak.Problem = "waits for a connection without a timer"
+	}
+	if r.side == acquires {
+		leak.Op, leak.Owner, leak.Token = r.op, m.owner(r.id), 0
+	}
+	return leak
+}

@@ -129,7 +129,12 @@ func (c *leakingCore) Step(now demux.Time, in *demux.Input) []demux.Effect {
 	return effects
 }
 
-func (c *leakingCore) Leaks() int { return c.leaks }
+func (c *leakingCore) FindLeak() *demux.Leak {
+	if c.leaks == 0 {
+		return nil
+	}
+	return &demux.Leak{Problem: "a slot is lost"}
+}
 
 func (c *leakingCore) CopyFrom(src demux.Core) {
 	c.Machine.CopyFrom(src.(*leakingCore).Machine)

@@ -25,8 +25,9 @@ type Failure struct {
 	// Event is the event that violates the invariant, or the event that the client failed to react to. In the latter
 	// case, the checker may not detect the failure until a later step.
 	Event Event `json:"-"`
-	// Omission is true if the client failed to react to Event. The first note describes the required reaction.
-	Omission bool `json:"-"`
+	// Omission is true if the client failed to act in time. If Event is set, the first note describes the required
+	// reaction to it.
+	Omission bool `json:"omission,omitempty"`
 	// Related is the kind of the earlier event that makes Event a violation. For example, if Event resends an acquire,
 	// the earlier event is the original FrameSent. If the client failed to act, the earlier event is the one that
 	// required the action.
@@ -37,7 +38,8 @@ type Failure struct {
 	// Call is a pending call on the failing client, or 0. It is set when the first note is about a call that
 	// cannot be identified from Event or the related event.
 	Call OpID `json:"-"`
-	// Request is the write event for another request mentioned in the notes, or nil.
+	// Request is the write event for another request mentioned in the notes, or nil. If Event is not set, Request has
+	// only the fields that identify the request: Client, and Token or else Owner and Op.
 	Request *Event `json:"-"`
 	// Differing is set if a rerun diverged from the original run. It holds the first pair of events that differ: one
 	// from the original run, then one from the rerun. If either run had already ended, there is only one event.

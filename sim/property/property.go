@@ -100,9 +100,9 @@ var ofSimulator = []checker.Property{
 	},
 	{
 		ID:        adapter.PropertySlotLeak,
-		Statement: "Every slot in the client's tables is either in use or free.",
+		Statement: "Every request in the core's tables will end, and the tables keep to their limits and agree.",
 		Rules:     []string{"own-capacity"},
-		Title:     "The client leaks table slots.",
+		Title:     "The client's tables have a leak.",
 	},
 	{
 		ID:        adapter.PropertyPanic,

@@ -102,16 +102,37 @@ func (c *Client) checkLeaks() *trace.Failure {
 	if !closed && !c.setup.Scope && c.steps%leakCheckInterval != 0 {
 		return nil
 	}
-	core, ok := c.core.(interface{ Leaks() int })
-	if !ok || core.Leaks() == 0 {
+	core, ok := c.core.(interface{ FindLeak() *demux.Leak })
+	if !ok {
 		return nil
 	}
-	note := fmt.Sprintf("client %d leaked %d table slots", c.setup.Index, core.Leaks())
-	if !c.setup.Scope {
-		note += fmt.Sprintf(" in this step or an earlier one (slots are counted only every %d inputs)",
-			leakCheckInterval)
+	if leak := core.FindLeak(); leak != nil {
+		return c.failureOf(leak)
 	}
-	return &trace.Failure{Property: adapter.PropertySlotLeak, Notes: []string{note}}
+	return nil
+}
+
+// failureOf describes a leak in the terms of the trace.
+func (c *Client) failureOf(leak *demux.Leak) *trace.Failure {
+	client := int16(c.setup.Index)
+	f := &trace.Failure{Property: adapter.PropertySlotLeak}
+	note := fmt.Sprintf("in client %d, %s", client, leak.Problem)
+	if leak.Key != "" {
+		f.Request = &trace.Event{Client: client, Op: c.traceOp(leak.Op), Token: leak.Token}
+		name := fmt.Sprintf("release of %s with token %s", trace.Quote([]byte(leak.Key)), trace.NumberText(leak.Token))
+		if leak.Token == 0 {
+			f.Request.Owner = trace.Owner{Client: client, N: leak.Owner}
+			name = fmt.Sprintf("acquire of %s with owner %s", trace.Quote([]byte(leak.Key)), trace.NumberText(leak.Owner))
+		}
+		note = fmt.Sprintf("client %d's %s %s, so it may never be freed", client, name, leak.Problem)
+	}
+
+	f.Notes = []string{note}
+	if !c.setup.Scope {
+		f.Notes = append(f.Notes, fmt.Sprintf("the tables are checked only every %d inputs, so the cause may be in an "+
+			"earlier step", leakCheckInterval))
+	}
+	return f
 }
 
 // Findings implements [adapter.SelfChecker].

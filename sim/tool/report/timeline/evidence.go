@@ -8,6 +8,7 @@ import (
 	"ticketing/client/wire"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/property"
 )
 
@@ -45,6 +46,7 @@ func (r *Recorder) plainEvidence(res *sim.Result) (evidence []Evidence) {
 // locate estimates where the run went wrong and returns the numbers of the relevant events. It uses the first of these
 // that exists:
 //
+//   - for a leaked slot, only the request's latest event, because the failing step may be unrelated;
 //   - the first event that differed when the run was repeated;
 //   - the input that the client received in the failing step;
 //   - the last event in or before the failing step.
@@ -52,6 +54,9 @@ func (r *Recorder) plainEvidence(res *sim.Result) (evidence []Evidence) {
 // If none exists, it returns []int{0}.
 func (r *Recorder) locate(res *sim.Result) []int {
 	if f := res.Failure; f != nil {
+		if f.Property == adapter.PropertySlotLeak {
+			return []int{r.findLast(r.index.count, func(e *trace.Event) bool { return concerns(e, f.Request) })}
+		}
 		for _, d := range f.Differing {
 			if n := r.findLast(r.index.count, func(e *trace.Event) bool { return sameEvent(e, &d) }); n > 0 {
 				return []int{n}
@@ -71,6 +76,17 @@ func (r *Recorder) locate(res *sim.Result) []int {
 		}
 	}
 	return normalize(inputs)
+}
+
+// concerns reports whether e is a client's event about the call, owner or token of request, which may be nil.
+func concerns(e, request *trace.Event) bool {
+	if request == nil || e.Client != request.Client || !e.Kind.OfClient() {
+		return false
+	}
+	if request.Token != 0 {
+		return e.Token == request.Token
+	}
+	return e.Owner == request.Owner || request.Op != 0 && e.Op == request.Op
 }
 
 // isDiffering reports whether e is one of f.Differing. f may be nil.
