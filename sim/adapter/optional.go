@@ -11,7 +11,7 @@ const (
 	PropertyPanic     = "panic"
 	PropertyInterface = "client-interface" // the client violates the requirements of [Client]
 	PropertyHang      = "hang"
-	PropertySlotLeak  = "slot-leak"        // a table slot is neither in use nor free
+	PropertySlotLeak  = "slot-leak"        // a request will never end, or the core's tables disagree
 	PropertyCloseLeak = "close-leak"       // a resource is still in use after Shutdown
 	PropertyLeak      = "leak"             // goroutines, threads or sockets pile up during a run
 	PropertyIOLoop    = "client-io-loop"   // the I/O loop breaks its contract with the core
@@ -44,7 +44,7 @@ type Logger interface {
 // A StackDumper is a Client that can show what its goroutines are doing.
 type StackDumper interface {
 	// Stacks returns the goroutines' stack traces as printable lines, or nil if the client crashed. It is called only
-	// after a run ends, so it is free to change the client's state.
+	// after a run fails or ends, so it may change the client's state, as long as it does so deterministically.
 	Stacks() []string
 }
 

@@ -11,7 +11,7 @@ import (
 	"ticketing/sim/adapter/internal/clientlog"
 )
 
-// linesMax is the maximum number of stack trace lines in a hang or leak report.
+// linesMax is the maximum number of stack trace lines in the report of an endless loop.
 const linesMax = 40
 
 // errBusy aborts a step that produces too many effects or too much output without blocking.

@@ -120,7 +120,6 @@ func (m *machine) handle(kind abi.Kind, data []byte) error {
 		if err := json.Unmarshal(data, f); err != nil {
 			return err
 		}
-		f.Notes = append(f.Notes, stackLines(m.stacks, linesMax)...)
 		m.log.Add(m.output.take())
 		return m.withLog(f)
 	case abi.KindStacks:

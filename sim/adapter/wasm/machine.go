@@ -54,7 +54,7 @@ type machine struct {
 	message    []byte
 	effects    []adapter.Effect
 	output     console
-	stacks     string // the stack dump sent by the guest, if any
+	stacks     string // the guest's reply to a request for a stack dump
 	err        error  // the first error reported by the guest
 }
 
@@ -121,7 +121,6 @@ func (m *machine) reset(s *adapter.Setup) error {
 func (m *machine) step(message []byte) error {
 	m.message = message
 	m.err = nil
-	m.stacks = ""
 	m.findings = nil
 	m.scheduler.switches = 0
 	m.setCountdown(m.scheduler.distance())

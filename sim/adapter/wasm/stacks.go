@@ -27,17 +27,17 @@ func (c *client) Stacks() []string {
 	if m == nil || m.crashed {
 		return nil
 	}
-	// An empty message requests a stack dump. The run is over, so allow enough fuel to dump thousands of goroutines.
+	// An empty message requests a stack dump. Allow enough fuel to dump thousands of goroutines.
 	m.message, m.err = nil, nil
 	if m.call(m.stepFn, bootFuel, 0) != nil {
 		return nil
 	}
-	return stackLines(m.stacks, stackLinesMax)
+	return stackLines(m.stacks)
 }
 
-// stackLines condenses runtime.Stack output to at most limit lines, plus a marker if it was truncated. It merges
+// stackLines condenses runtime.Stack output to at most stackLinesMax lines, plus a marker if it was truncated. It merges
 // goroutines with identical stacks and omits goroutines that are not running client code. The result is never nil.
-func stackLines(dump string, limit int) []string {
+func stackLines(dump string) []string {
 	var stacks []string
 	counts := map[string]int{}
 	for goroutine := range strings.SplitSeq(dump, "\n\n") {
@@ -65,8 +65,8 @@ func stackLines(dump string, limit int) []string {
 			all = append(all, clientlog.Printable(line))
 		}
 	}
-	if len(all) > limit {
-		return append(all[:limit], fmt.Sprintf("[lines omitted: %d]", len(all)-limit))
+	if len(all) > stackLinesMax {
+		return append(all[:stackLinesMax], fmt.Sprintf("[lines omitted: %d]", len(all)-stackLinesMax))
 	}
 	return all
 }

@@ -124,7 +124,7 @@ func TestLeaksDuringARun(t *testing.T) {
 			require.ErrorAs(t, err, &f)
 			require.Equal(t, adapter.PropertyLeak, f.Property)
 			require.Equal(t, test.site, f.Site)
-			require.ErrorContains(t, f, test.note)
+			require.Contains(t, withStacks(c, f), test.note)
 		})
 	}
 }

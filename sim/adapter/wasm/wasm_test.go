@@ -33,6 +33,11 @@ func perform(t *testing.T, c adapter.Client, seed uint64, key string) ([]adapter
 	return c.Step(time.Hour, &adapter.Input{Kind: adapter.Acquire, Op: 1, Key: key})
 }
 
+// withStacks returns the text of c's failure, followed by c's stacks, as in the report of a hang or a leak.
+func withStacks(c adapter.Client, f *trace.Failure) string {
+	return f.Error() + strings.Join(c.(adapter.StackDumper).Stacks(), "\n")
+}
+
 func TestFailures(t *testing.T) {
 	c := newFaulty(t)
 	for _, test := range []struct{ key, property, site, note string }{
@@ -55,7 +60,7 @@ func TestFailures(t *testing.T) {
 			require.ErrorAs(t, err, &f)
 			require.Equal(t, test.property, f.Property)
 			require.Equal(t, test.site, f.Site)
-			require.ErrorContains(t, f, test.note)
+			require.Contains(t, withStacks(c, f), test.note)
 			require.Contains(t, f.Notes, "printed: doing "+test.key)
 			require.Contains(t, c.(adapter.Logger).TakeLog(), "doing "+test.key)
 		})

@@ -80,8 +80,10 @@ func (p *process) limitClose() (stop func()) {
 			ticks++
 			timer.Reset(tick)
 		default:
-			p.fail("Close takes longer than CloseGrace",
+			f := newFailure(adapter.PropertyReports, "Close takes longer than CloseGrace",
 				fmt.Sprintf("it was called %v ago, and CloseGrace is %v", time.Since(p.closeCalled), p.closeGrace))
+			f.Omission = true
+			p.env.Fail(f)
 		}
 	})
 	return func() {

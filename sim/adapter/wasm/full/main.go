@@ -168,13 +168,19 @@ func (p *process) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// fail reports a violation of property. problem becomes part of the failure ID, so only details may vary with the seed.
-func fail(env *guest.Env, property, problem string, details ...any) {
+// newFailure returns a violation of property. problem becomes part of the failure ID, so only details may vary with
+// the seed.
+func newFailure(property, problem string, details ...any) *trace.Failure {
 	notes := []string{problem}
 	for _, d := range details {
 		notes = append(notes, fmt.Sprintf("%+v", d))
 	}
-	env.Fail(&trace.Failure{Property: property, Site: strconv.Quote(problem), Notes: notes})
+	return &trace.Failure{Property: property, Site: strconv.Quote(problem), Notes: notes}
+}
+
+// fail reports a violation; see newFailure.
+func fail(env *guest.Env, property, problem string, details ...any) {
+	env.Fail(newFailure(property, problem, details...))
 }
 
 // fail reports that the client's API broke a promise of its documentation; see the function of the same name.

@@ -2,7 +2,10 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"net"
+	"runtime"
+	"strings"
 	"time"
 
 	"ticketing/sim/adapter"
@@ -74,7 +77,19 @@ func (s *stream) Close() error {
 }
 
 func (s *stream) SetDeadline(time.Time) error {
-	fail(s.env, adapter.PropertyIOLoop, "the client sets a deadline, which a transport need not support")
+	problem := "the client sets a deadline, which a transport need not support"
+	var callers []any
+	pcs := make([]uintptr, 8)
+	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs)])
+	for frame, more := frames.Next(); more; frame, more = frames.Next() {
+		if frame.Function == "crypto/tls.(*Conn).Close" { // It sets a deadline for the alert that it writes.
+			problem = "the client closes its TLS connection, which can block, instead of the transport"
+		}
+		if !strings.HasPrefix(frame.Function, "main.") {
+			callers = append(callers, fmt.Sprintf("  at %s, %s:%d", frame.Function, frame.File, frame.Line))
+		}
+	}
+	fail(s.env, adapter.PropertyIOLoop, problem, callers...)
 	return nil
 }
 

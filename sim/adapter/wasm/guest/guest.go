@@ -170,9 +170,9 @@ func (e *Env) Choose(name string, n int) int {
 	return int(hostChoose(name, int32(n)))
 }
 
-// Fail reports that a check inside the guest failed. It uses the failure's Property, Site and Notes fields. The run
-// continues, and later reports with the same Property and Site are ignored. For a "close-leak" violation, Fail adds
-// notes describing the unclosed connections.
+// Fail reports that a check inside the guest failed. It uses the failure's Property, Site and Notes fields, and
+// Omission, which adds the goroutines' stacks to the report. The run continues, and later reports with the same
+// Property and Site are ignored. For a "close-leak" violation, Fail adds notes describing the unclosed connections.
 func (e *Env) Fail(f *trace.Failure) {
 	report := *f
 	if f.Property == adapter.PropertyCloseLeak {

@@ -68,7 +68,6 @@ func (p *process) checkGoroutines() {
 		s.goroutines.Exempt()
 	}
 	if s.goroutines.Measure(now.goroutines) >= leakedGoroutines {
-		sendStacks(allStacksMax)
 		abort(adapter.PropertyLeak, "goroutines",
 			fmt.Sprintf("the idle client keeps growing: from %v to %v", s.first, now))
 	}

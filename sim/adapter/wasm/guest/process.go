@@ -183,12 +183,10 @@ func (p *process) check(timerSet bool) {
 
 	switch {
 	case p.calls > 0 && !timerSet && p.env.blocked == 0:
-		sendStacks(failureStacksMax)
 		abort(adapter.PropertyHang, "deadlock",
 			"deadlock: a call is pending, but no goroutine is waiting for a timer or the network")
 	case !p.closed || !p.client.CheckLeaks || p.calls > 0 || p.env.paused > 0:
 	case runtime.NumGoroutine() > p.goroutines:
-		sendStacks(failureStacksMax)
 		abort(adapter.PropertyCloseLeak, "goroutine", "a goroutine is still running after Close")
 	case timerSet && !hasCollectedGarbage(): // after a GC, the timer may belong to the runtime's scavenger
 		abort(adapter.PropertyCloseLeak, "timer", "a timer is still pending after Close")
@@ -207,17 +205,19 @@ func abort(property, site string, notes ...string) {
 	sendJSON(abi.KindFailure, &trace.Failure{Property: property, Site: site, Notes: notes})
 }
 
-// Size limits for stack dumps, in bytes. Most failure reports use the smaller limit because they quote only the start
-// of the dump.
-const (
-	failureStacksMax = 16 << 10
-	allStacksMax     = 8 << 20
-)
+// stacksMax limits the size of a stack dump, in bytes.
+const stacksMax = 8 << 20
 
-// sendStacks sends the host a stack dump of all other goroutines, truncated to size bytes.
-func sendStacks(size int) {
-	buf := make([]byte, size)
-	_, others, _ := bytes.Cut(buf[:runtime.Stack(buf, true)], []byte("\n\n"))
+// sendStacks sends the host a stack dump of all other goroutines.
+func sendStacks() {
+	// Start small, because the host has to restore all the memory that a run has touched.
+	buf := make([]byte, 64<<10)
+	n := runtime.Stack(buf, true)
+	for n == len(buf) && n < stacksMax {
+		buf = make([]byte, 2*n)
+		n = runtime.Stack(buf, true)
+	}
+	_, others, _ := bytes.Cut(buf[:n], []byte("\n\n"))
 	send(abi.KindStacks, others)
 }
 
@@ -227,7 +227,7 @@ func receiveInput() adapter.Input {
 		if message := receive(); len(message) > 0 {
 			return abi.ParseInput(message)
 		}
-		sendStacks(allStacksMax)
+		sendStacks()
 	}
 }
 
