@@ -34,8 +34,8 @@ type Result struct {
 	At       int64  `json:"at_ns"`
 	Witness  []int  `json:"-"`
 
-	// Evidence is a human-readable explanation of any verdict other than Pass. The first len(Witness) lines describe
-	// the operations in Witness, and one or more further lines give the reason.
+	// Evidence is a human-readable explanation of any verdict other than Pass. For a violation, see
+	// [Finding.Evidence].
 	Evidence []string `json:"evidence,omitempty"`
 
 	// Ops is the number of operations in the history.

@@ -24,8 +24,8 @@ func TestEvidenceShowsUnrequestedRelease(t *testing.T) {
 	s := testCase{text: unrequestedText}
 	r := Check(s.history(t))
 	require.Equal(t, []int{2, 0, 1}, r.Witness)
-	require.Contains(t, r.Evidence[3], "client 1 sent an unrequested release of token 7, which does not count")
-	require.NotContains(t, r.Evidence[4], "nothing released it")
+	require.Contains(t, r.Evidence[4], "client 1 sent an unrequested release of token 7, which does not count")
+	require.NotContains(t, r.Evidence[0], "nothing released it")
 
 	// Token 8 returns after the first lease, so only token 9 shows that the lock was freed early.
 	s.text = strings.Replace(unrequestedText, "6@2", "6@10", 1) + "\nacquire c3 k 7@12 8@12 wait 0 granted 9 lease 10"
@@ -50,7 +50,7 @@ func TestEvidenceOfDelayAcrossKeys(t *testing.T) {
 		acquire c3 k 9@11 10@11 wait 0 granted 4 lease 10`}
 	r := Check(s.history(t))
 	require.Equal(t, []int{4, 0, 2}, r.Witness)
-	require.Contains(t, r.Evidence[len(r.Evidence)-1], "either a grant ended early or")
+	require.Contains(t, r.Evidence[0], "either a grant ended early or")
 }
 
 func TestEvidence(t *testing.T) {
@@ -58,12 +58,12 @@ func TestEvidence(t *testing.T) {
 	want := Result{Verdict: Violation, Property: Overlap, Key: "k", At: 9e6, Ops: 2, Grants: 2, Witness: []int{1, 0}}
 	want.PorcupineRejects = true
 	want.Evidence = []string{
+		"token 8 was granted by 0.009000 s, but token 7 held the lock until 0.010000 s or later: " +
+			"its lease began at 0.000000 s or later, for at least 0.010000 s, and nothing released it earlier",
 		"line 3: client 2 calls acquire on lock k, at 0.001000 s; " +
 			"at 0.009000 s it returns granted, token 8",
 		"line 2: client 1 calls acquire on lock k, at 0.000000 s; " +
 			"at 0.000000 s it returns granted, token 7",
-		"token 7 held the lock until 0.010000 s or later: its lease began at 0.000000 s or later, " +
-			"for at least 0.010000 s, and nothing released it earlier",
 	}
 	want.Violations = []Finding{
 		{Property: Overlap, Key: "k", Count: 1, At: 9e6, Evidence: want.Evidence, Witness: want.Witness, position: 4}}
@@ -117,8 +117,39 @@ func TestEvidenceFollowsDelays(t *testing.T) {
 	evidence := Check(s.history(t)).Evidence
 	require.Len(t, evidence, 5)
 	const why = "token %d began at %s s or later, because token %d ended only then: line %d: "
-	require.Contains(t, evidence[2], fmt.Sprintf(why, 3, "0.015000", 2, 4))
-	require.Contains(t, evidence[3], fmt.Sprintf(why, 2, "0.005000", 1, 3))
+	require.Contains(t, evidence[3], fmt.Sprintf(why, 3, "0.015000", 2, 4))
+	require.Contains(t, evidence[4], fmt.Sprintf(why, 2, "0.005000", 1, 3))
+}
+
+// Tokens 1 to 4 queue for the lock, and each gets it when its predecessor is released, so each grant delays the next.
+// An explanation names only the grants without which there would be no violation.
+func TestEvidenceOmitsCorrectHandovers(t *testing.T) {
+	const handovers = `
+		acquire c1 k 1@0 2@0 wait 0 granted 1 lease 100
+		acquire c2 k 3@0 11@10 wait 0 granted 2 lease 100
+		acquire c3 k 4@0 21@20 wait 0 granted 3 lease 100
+		acquire c4 k 5@0 31@30 wait 0 granted 4 lease 100
+		release c1 k 10@10 12@10 token 1 tries 1 released
+		release c2 k 20@20 22@20 token 2 tries 1 released
+		release c3 k 30@30 32@30 token 3 tries 1 released
+		`
+	for last, want := range map[string]string{
+		"acquire c5 k 40@50 41@50 wait 0 granted 5 lease 100":   "4 5",
+		"acquire c5 k 40@110 41@110 wait 0 granted 5 lease 100": "3 4 5", // Token 4's lease must have begun late.
+		"release c4 k 40@50 41@50 token 4 tries 1 not-found":    "4",
+		"release c4 k 40@110 41@110 token 4 tries 1 not-found":  "3 4",
+		"acquire c5 k 6@0 25@25 wait 0 granted 5 lease 100":     "3 5",
+	} {
+		s := testCase{text: handovers + last}
+		text := strings.Join(Check(s.history(t)).Evidence, "\n")
+		var named []string
+		for _, token := range []string{"1", "2", "3", "4", "5"} {
+			if strings.Contains(text, "token "+token) {
+				named = append(named, token)
+			}
+		}
+		require.Equal(t, want, strings.Join(named, " "), text)
+	}
 }
 
 // A release that decides when a grant ended is part of the evidence, unless it was never sent.
@@ -128,8 +159,8 @@ func TestEvidenceShowsRelease(t *testing.T) {
 		acquire c2 k 5@2 6@3 wait 0 granted 2 lease 10
 		release c1 k 7@5 8@5 token 1 `
 	for release, want := range map[string]string{
-		"tries 1 indeterminate": `^line 3: .*\nline 2: .*\nline 4: .*\ntoken 1 held .*: its indeterminate release `,
-		"tries 0 not-sent":      `^line 3: .*\nline 2: .*\ntoken 1 held .* nothing released it earlier$`,
+		"tries 1 indeterminate": `^.*token 1 held .*: its indeterminate release .*\nline 3: .*\nline 2: .*\nline 4: `,
+		"tries 0 not-sent":      `^.*token 1 held .* nothing released it earlier\nline 3: .*\nline 2: .*$`,
 	} {
 		s := testCase{text: grants + release + "\nacquire c3 k 9@20 10@20 wait 0 busy"}
 		require.Regexp(t, want, strings.Join(Check(s.history(t)).Evidence, "\n"))

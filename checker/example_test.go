@@ -25,8 +25,8 @@ release c1 k 5@5000000000 6@6000000000 token 7 tries 1 released
 	fmt.Println(strings.Join(r.Evidence, "\n"))
 	// Output:
 	// violation overlap [1 0]
+	// token 8 was granted by 4.000000 s, but token 7 held the lock until 5.000000 s or later, because of its release
 	// line 3: client 2 calls acquire on lock k, at 3.000000 s; at 4.000000 s it returns granted, token 8
 	// line 2: client 1 calls acquire on lock k, at 1.000000 s; at 2.000000 s it returns granted, token 7
 	// line 4: client 1 calls release on lock k, token 7, at 5.000000 s; at 6.000000 s it returns released
-	// token 7 held the lock until 5.000000 s or later, because of its release
 }

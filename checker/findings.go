@@ -2,6 +2,7 @@ package checker
 
 import (
 	"fmt"
+	"slices"
 
 	"ticketing/model"
 	"ticketing/model/history"
@@ -29,7 +30,8 @@ type Finding struct {
 	//   - the operation that contradicts it, if a single operation is responsible
 	//   - a release that the client sent on its own while a caller still relied on the lock, if there is one
 	Witness []int `json:"-"`
-	// Evidence has one line for each operation in Witness, followed by at least one line that gives the reason.
+	// Evidence starts with a line that gives the reason. One line for each operation in Witness follows, and then any
+	// lines that support the reason.
 	Evidence []string `json:"evidence,omitempty"`
 
 	position int64 // sequence number of Witness[0]'s return
@@ -73,7 +75,10 @@ func (a *analysis) report(v violation) {
 	}
 
 	f := Finding{Property: v.property, Key: id.key, Count: 1, At: op.Return.At, position: op.Return.Seq}
-	unrequested := a.unrequestedRelease(v)
+	chain := a.shortestChain(v)
+	reason, support := a.explain(v, chain)
+	f.Evidence = []string{reason}
+	unrequested := a.unrequestedRelease(v, chain)
 	for _, i := range []opIndex{blamed, other, unrequested} {
 		if i != none {
 			f.Witness = append(f.Witness, int(i))
@@ -83,7 +88,7 @@ func (a *analysis) report(v violation) {
 	if unrequested != none {
 		f.Evidence = append(f.Evidence, a.explainUnrequested(unrequested))
 	}
-	f.Evidence = append(f.Evidence, a.explain(v)...)
+	f.Evidence = append(f.Evidence, support...)
 
 	if all.index == nil {
 		all.index = map[findingID]int{}
@@ -92,15 +97,49 @@ func (a *analysis) report(v violation) {
 	all.list = append(all.list, f)
 }
 
-// unrequestedRelease returns the index of an unrequested release that may have caused v by freeing a lock too early. It
-// starts at v.holder and follows the delayedBy links. If there is no such release, it returns none.
-func (a *analysis) unrequestedRelease(v violation) opIndex {
+// shortestChain returns the grants that have a bearing on v: v.holder, then the grant that delayed it, and so on. They
+// are scheduled as if there were no others, and there are as few as it takes for v to remain a violation. The result is
+// nil if v does not depend on when a grant started.
+func (a *analysis) shortestChain(v violation) (chain []grant) {
 	if v.property != Overlap && v.property != NotFoundWhileHeld && v.property != TokenOrder {
-		return none
+		return nil
 	}
-	for i, n := v.holder, 0; i != none && n <= delaysMax; i, n = a.grants[i].delayedBy, n+1 {
-		if release := a.grants[i].unrequested; release != none && a.called(release).Before(a.returned(v.op)) {
-			return release
+
+	var actual []grant
+	for i := v.holder; i != none && len(actual) <= delaysMax; i = a.grants[i].delayedBy {
+		actual = append(actual, a.grants[i])
+		chain = slices.Clone(actual)
+		a.scheduleAlone(&chain[len(chain)-1])
+		for j := len(chain) - 2; j >= 0; j-- {
+			g, cause := &chain[j], &chain[j+1]
+			start := cause.end
+			if cause.key != g.key { // A lower token on another key only has to start first.
+				start = cause.start
+			}
+			a.schedule(g, start.Later(a.called(g.acquire)))
+		}
+		if a.isTooLate(&chain[0], v) {
+			return chain
+		}
+	}
+	return actual // The chain is too long to explain in full.
+}
+
+// isTooLate reports whether g, which is a schedule for v.holder, causes v.
+func (a *analysis) isTooLate(g *grant, v violation) bool {
+	if v.property != TokenOrder {
+		return a.returned(v.op).Before(g.end)
+	}
+	endsTooLate := v.op == g.acquire && g.notFound != none && a.returned(g.notFound).Before(g.end)
+	return endsTooLate || a.returned(v.op).Before(g.start)
+}
+
+// unrequestedRelease returns the index of an unrequested release that may have caused v by freeing one of the grants in
+// chain too early. If there is no such release, it returns none.
+func (a *analysis) unrequestedRelease(v violation, chain []grant) opIndex {
+	for _, g := range chain {
+		if g.unrequested != none && a.called(g.unrequested).Before(a.returned(v.op)) {
+			return g.unrequested
 		}
 	}
 	return none
@@ -112,67 +151,60 @@ func (a *analysis) explainUnrequested(release opIndex) string {
 		history.Caller(a.whole, op), a.grantName(release))
 }
 
-// explain returns the reason for v. The last line is the conclusion, and any earlier lines support it.
-func (a *analysis) explain(v violation) []string {
+// explain returns the reason for v, and the lines that support it. For chain, see shortestChain.
+func (a *analysis) explain(v violation, chain []grant) (reason string, support []string) {
 	if v.property == TimedOutWhileFree {
-		return []string{"the lock was free for the whole call, so the acquire should have been granted"}
+		return "the lock was free for the whole call, so the acquire should have been granted", nil
 	}
 
-	g := &a.grants[v.holder]
-	name := a.grantName(g.acquire)
+	holder := a.grants[v.holder].acquire
+	name := a.grantName(holder)
 	switch v.property {
 	case TokenUnique:
-		return []string{name + " was granted twice"}
+		return name + " was granted twice", nil
 	case DoubleRelease:
-		return []string{name + " was released twice"}
+		return name + " was released twice", nil
 	case NotFoundThenReleased:
-		return []string{name + " had lost the lock when its release was called"}
+		return name + " had lost the lock when its release was called", nil
 	case StaleRelease:
-		return []string{name + " had lost the lock to " + a.grantName(v.other) + " when its release was called"}
+		return name + " had lost the lock to " + a.grantName(v.other) + " when its release was called", nil
 	case TokenOrder:
-		if v.op == g.acquire {
-			return append(a.explainStart(g), "that is too late for the results of "+name+
-				", so either a grant ended early or tokens were granted out of order")
+		reason = a.grantName(v.op) + " was granted before the lower " + name
+		if v.op == holder {
+			reason = name + " began too late for its own results, so either a grant ended early or tokens were " +
+				"granted out of order"
 		}
-		return append(a.explainStart(g), a.grantName(v.op)+" was granted before the lower "+name)
-	default: // Overlap, NotFoundWhileHeld
-		return a.explainEnd(g, v.other)
+		return reason, a.explainStart(chain)
+	case Overlap:
+		reason = a.grantName(v.op) + " was granted"
+	default: // NotFoundWhileHeld
+		reason = "a release returned not-found"
 	}
+
+	g := &chain[0]
+	if endedBy := a.endedBy(g); endedBy != holder && endedBy != v.other { // The report already describes those two.
+		support = []string{a.describe(endedBy)}
+	}
+	reason += fmt.Sprintf(" by %s, but %s held the lock until %s or later%s",
+		model.Seconds(a.returned(v.op).At), name, model.Seconds(g.end.At), a.explainEnd(g))
+	return reason, append(support, a.explainStart(chain)...)
 }
 
-// explainEnd explains why g cannot have ended earlier. It omits the operation at index quoted, which the report already
-// describes.
-func (a *analysis) explainEnd(g *grant, quoted opIndex) (lines []string) {
-	endedBy := a.endedBy(g)
-	if endedBy != g.acquire && endedBy != quoted {
-		lines = append(lines, a.describe(endedBy))
-	}
-
-	// A delayed start is relevant only if it also delays the end.
-	alone := *g
-	a.scheduleAlone(&alone)
-	if alone.end != g.end {
-		lines = append(lines, a.explainStart(g)...)
-	}
-
-	var reason string
-	switch by := &a.whole.Ops[endedBy]; {
+// explainEnd returns a clause that says why g cannot have ended earlier.
+func (a *analysis) explainEnd(g *grant) string {
+	switch by := &a.whole.Ops[a.endedBy(g)]; {
 	case by.Outcome == model.NotFound && by.Attempts > 1:
-		reason = ": the first attempt of its release may have freed it then, which would explain the not-found"
+		return ": the first attempt of its release may have freed it then, which would explain the not-found"
 	case by.Kind == model.Release && by.Outcome == model.Indeterminate:
-		reason = ": its indeterminate release may have freed it then"
+		return ": its indeterminate release may have freed it then"
 	case by.Kind == model.Release:
-		reason = ", because of its release"
+		return ", because of its release"
 	case g.end == g.start.Later(g.maybeReleasedAt):
-		reason = ": the client may have released this late grant then"
-	default:
-		reason = ": " + a.explainExpiry(g)
-		if g.unrequested == none {
-			reason += ", and nothing released it earlier"
-		}
+		return ": the client may have released this late grant then"
+	case g.unrequested != none:
+		return ": " + a.explainExpiry(g)
 	}
-	return append(lines,
-		fmt.Sprintf("%s held the lock until %s or later%s", a.grantName(g.acquire), model.Seconds(g.end.At), reason))
+	return ": " + a.explainExpiry(g) + ", and nothing released it earlier"
 }
 
 // explainExpiry explains why g's lease cannot have expired earlier.
@@ -188,17 +220,16 @@ func (a *analysis) explainExpiry(g *grant) string {
 		model.Seconds(began.At), why, model.Seconds(a.lease(g)))
 }
 
-// explainStart explains why g cannot have started earlier by tracing the grants that delayed it.
-func (a *analysis) explainStart(g *grant) (lines []string) {
-	for g.delayedBy != none && len(lines) < delaysMax {
-		cause := &a.grants[g.delayedBy]
+// explainStart explains why each grant in chain, except the last, cannot have started earlier.
+func (a *analysis) explainStart(chain []grant) (lines []string) {
+	for i := range len(chain) - 1 {
+		g, cause := &chain[i], &chain[i+1]
 		event, op := "ended", a.endedBy(cause)
 		if cause.key != g.key {
-			event, op = "began", cause.acquire // a lower token on another key only has to start first
+			event, op = "began", cause.acquire
 		}
 		lines = append(lines, fmt.Sprintf("%s began at %s or later, because %s %s only then: %s",
 			a.grantName(g.acquire), model.Seconds(g.start.At), a.grantName(cause.acquire), event, a.describe(op)))
-		g = cause
 	}
 	return lines
 }

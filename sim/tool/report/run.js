@@ -44,9 +44,9 @@ const views = makeViews();
 
 // drawEvidence draws each piece of evidence with a link to its step.
 function drawEvidence({evidence, events}) {
-  return evidence.map(({text, event}, i) => {
+  return evidence.map(({text, event, number}) => {
     const step = event && html('a', {href: '#' + idOf(event)}, `step ${events[event - 1].step}`);
-    return html('p', event && badge(i + 1), html('span', keepUnits(text), ' ', step));
+    return html('p', event && badge(number), html('span', keepUnits(text), ' ', step));
   });
 }
 

@@ -26,8 +26,9 @@ function readTimeline(text) {
   timeline.complete = timeline.events.filter(event => event.step >= (timeline.run.excerpt?.first_step ?? 0));
   timeline.causal = timeline.events.filter(event => event.causal);
   timeline.badges = new Map(); // event number -> numbers of the evidence that cites it
-  timeline.evidence.forEach(({event}, i) => {
-    if (event) timeline.badges.set(event, [...timeline.badges.get(event) ?? [], i + 1]);
+  timeline.evidence.filter(item => item.event).forEach((item, i) => {
+    item.number = i + 1;
+    timeline.badges.set(item.event, [...timeline.badges.get(item.event) ?? [], item.number]);
   });
   timeline.bands = bandsOf(timeline);
   return timeline;

@@ -55,7 +55,7 @@ func (r *Recorder) plainEvidence(res *sim.Result) (evidence []Evidence) {
 func (r *Recorder) locate(res *sim.Result) []int {
 	if f := res.Failure; f != nil {
 		if f.Property == adapter.PropertySlotLeak {
-			return []int{r.findLast(r.index.count, func(e *trace.Event) bool { return concerns(e, f.Request) })}
+			return []int{r.latestOf(f.Request)}
 		}
 		for _, d := range f.Differing {
 			if n := r.findLast(r.index.count, func(e *trace.Event) bool { return sameEvent(e, &d) }); n > 0 {
@@ -78,15 +78,30 @@ func (r *Recorder) locate(res *sim.Result) []int {
 	return normalize(inputs)
 }
 
-// concerns reports whether e is a client's event about the call, owner or token of request, which may be nil.
-func concerns(e, request *trace.Event) bool {
-	if request == nil || e.Client != request.Client || !e.Kind.OfClient() {
-		return false
+// latestOf returns the number of the client's latest event about a request, or 0. For the request, which may be nil, see
+// [trace.Failure.Request].
+func (r *Recorder) latestOf(request *trace.Event) int {
+	if request == nil {
+		return 0
 	}
-	if request.Token != 0 {
-		return e.Token == request.Token
+	n := r.findLast(r.index.count, func(e *trace.Event) bool {
+		isSame := e.Owner == request.Owner || request.Op != 0 && e.Op == request.Op
+		if request.Token != 0 {
+			isSame = e.Token == request.Token
+		}
+		return isSame && e.Client == request.Client && e.Kind.OfClient()
+	})
+	if n == 0 || r.event(n).lifecycles.acquire == nil {
+		return n
 	}
-	return e.Owner == request.Owner || request.Op != 0 && e.Op == request.Op
+
+	// The outcome of an acquire does not name its owner.
+	for later := r.index.count; later > n; later-- {
+		if e := r.event(later); e.raw.Kind == trace.OutcomeReached && e.lifecycles.acquire == r.event(n).lifecycles.acquire {
+			return later
+		}
+	}
+	return n
 }
 
 // isDiffering reports whether e is one of f.Differing. f may be nil.
@@ -257,8 +272,8 @@ func (r *Recorder) findLast(last int, match func(*trace.Event) bool) int {
 	return 0
 }
 
-// historyEvidence builds the evidence for a history that is not linearizable. It lists the event at which each of the
-// conflicting operations returned, followed by the checker's explanation.
+// historyEvidence builds the evidence for a history that is not linearizable. It lists the checker's reason, the
+// event at which each of the conflicting operations returned, and the rest of the checker's explanation.
 //
 // A background release may never get a reply, so we list its request instead, unless the reply itself caused the
 // violation.
@@ -280,12 +295,13 @@ func (r *Recorder) historyEvidence(res *sim.Result) []Evidence {
 		if n := r.stamps[int(cited.Seq)]; n > 0 {
 			evidence = append(evidence, Evidence{Text: r.event(n).Text, Event: n})
 		} else { // the event is outside the excerpt
-			evidence = append(evidence, Evidence{Text: checked.Evidence[i]})
+			evidence = append(evidence, Evidence{Text: checked.Evidence[1+i]})
 		}
 	}
 	slices.SortFunc(evidence, func(a, b Evidence) int { return a.Event - b.Event })
-	for _, reason := range checked.Evidence[len(checked.Witness):] {
-		evidence = append(evidence, Evidence{Text: reason})
+	evidence = slices.Insert(evidence, 0, Evidence{Text: checked.Evidence[0]})
+	for _, support := range checked.Evidence[1+len(checked.Witness):] {
+		evidence = append(evidence, Evidence{Text: support})
 	}
 	return evidence
 }

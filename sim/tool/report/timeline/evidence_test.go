@@ -13,6 +13,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/simtest/seedtest"
@@ -105,7 +106,7 @@ func TestHistoryEvidence(t *testing.T) {
 	require.Equal(t, []Evidence{
 		{Text: "the acquire by caller 0 of client 0 ends: granted, token 7, lease 1000 ms", Event: 2},
 		{Text: "the acquire by caller 0 of client 1 ends: granted, token 8, lease 1000 ms", Event: 4},
-	}, s.Evidence[:2])
+	}, s.Evidence[1:3])
 }
 
 // A cancellation is a cause of the outcome, and the first write of a frame is a cause of the second.
@@ -305,7 +306,7 @@ func TestEvidenceOfUnrequestedRelease(t *testing.T) {
 		return res.Property == checker.Overlap
 	})
 
-	evidence := r.Timeline(&res).Evidence
+	evidence := r.Timeline(&res).Evidence[1:] // The reason comes first.
 	var kinds []string
 	for _, e := range evidence[:3] {
 		kinds = append(kinds, r.event(e.Event).Kind)
@@ -313,4 +314,34 @@ func TestEvidenceOfUnrequestedRelease(t *testing.T) {
 	require.ElementsMatch(t, []string{"outcome-reached", "frame-written", "outcome-reached"}, kinds)
 	require.Equal(t, res.Step, r.event(evidence[2].Event).Step)
 	require.Contains(t, evidence[3].Text, "unrequested release")
+}
+
+// A leak is found at some later input, which must not be marked as its cause.
+func TestEvidenceOfLeakedSlot(t *testing.T) {
+	owner := trace.Owner{Client: 0, N: 5}
+	for request, want := range map[*trace.Event]string{
+		nil:            "",
+		{Owner: owner}: "outcome-reached",
+		{Token: 7}:     "release-called",
+	} {
+		r := NewRecorder(nil)
+		emit := start(r)
+		nobody := trace.Owner{Client: trace.None}
+		for _, e := range []trace.Event{
+			{Kind: trace.AcquireCalled, Op: 1, Owner: nobody},
+			{Kind: trace.FrameWritten, Op: 1, Conn: 1, Frame: wire.OpAcquire, Owner: owner},
+			{Kind: trace.OutcomeReached, Op: 1, Outcome: trace.Indeterminate, Owner: nobody},
+			{Kind: trace.ReleaseCalled, Op: 2, Token: 7, Owner: nobody},
+			{Kind: trace.AcquireCalled, Op: 1, Owner: nobody},
+		} {
+			emit(&e)
+		}
+		f := &trace.Failure{Property: adapter.PropertySlotLeak, Request: request}
+		s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: f.Property, Failure: f, Evidence: []string{"leak"}})
+		marked := ""
+		for _, e := range s.Select(func(e *Event) bool { return e.isEvidence }) {
+			marked += e.Kind
+		}
+		require.Equal(t, want, marked)
+	}
 }
