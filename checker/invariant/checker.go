@@ -51,7 +51,7 @@ func New() *Checker {
 func (c *Checker) Reset(config Config) {
 	c.config = facts.Config{
 		Nodes: config.Nodes, Addrs: config.Addrs, ClientPPM: config.ClientPPM, SecretSize: config.SecretSize,
-		KeyNames: config.KeyNames, Traits: config.Traits.WithDefaults(),
+		KeyNames: config.KeyNames, ByLease: config.ByLease, Traits: config.Traits.WithDefaults(),
 	}
 	c.found = check.Collector{Checked: rule.OfContract, Score: Score{Unobservable: Unobservable(config.Traits)}}
 	c.policy = config.Policy != nil

@@ -19,6 +19,7 @@ type Config struct {
 	Addrs      []string   // the clients' configured addresses; address i belongs to node i % Nodes
 	SecretSize int        // length of the correct secret in bytes, for reporting an incorrect digest
 	KeyNames   []string   // the key strings that callers use, for reports; may be nil
+	ByLease    bool       // the trace attributes acquire frames to calls by their key and lease; for reports
 
 	Traits trace.Traits // the clients' declared features and timing bounds
 

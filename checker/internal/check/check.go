@@ -64,17 +64,18 @@ func (v *View) CallText(call *facts.Call) string { return trace.OperationText(v.
 // Limit formats a time limit for a report, as in "WriteStall (2000 ms)".
 func Limit(name string, value trace.Time) string { return name + " (" + trace.Span(value) + ")" }
 
-// Ago formats the time since m on the client's clock, as in "30 ms ago". Use it to report that the client acted too
-// early; see [facts.Clock.MayHavePassed].
-func (v *View) Ago(m facts.Moment) string { return trace.Span(v.Highest-m.Reading) + " ago" }
-
 // Lasted formats the running time since m, as in "for 30 ms". Use it to report that the client acted too late; see
 // [facts.Clock.HasPassed].
 func (v *View) Lasted(m facts.Moment) string {
 	if v.Event.Kind == trace.RunEnded {
 		return "for the rest of the run"
 	}
-	return "for " + trace.Span(v.Running-m.Running)
+	running := v.Running - m.Running
+	text := "for " + trace.Span(running) + v.ClockText()
+	if delay := v.Highest - m.Reading - running; delay >= facts.Resolution {
+		text += " (not counting " + trace.Span(delay) + " by which the simulator delayed the client)"
+	}
+	return text
 }
 
 // DeadlineText formats the deadline that call's caller set. The call must have one.
@@ -181,7 +182,7 @@ func (v *View) addCircumstances(i rule.Invariant, f *trace.Failure) {
 
 	if !f.Omission { // An omission concerns an earlier event, not the current one.
 		closed, request := v.DescribeClose(v.Event)
-		f.Notes = slices.Concat(f.Notes, v.DescribeSplit(v.Event), closed)
+		f.Notes = slices.Concat(f.Notes, v.DescribeAttribution(v.Event), v.DescribeSplit(v.Event), closed)
 		f.Request = request
 	}
 	f.Notes = append(f.Notes, v.DescribeCutOff(f.Event.Conn)...)

@@ -56,6 +56,9 @@ type Clock struct {
 	Highest trace.Time // the highest reading so far, which a client may use to keep its clock monotonic
 	Running trace.Time
 
+	offset trace.Time `state:"report"` // the reading minus the simulator's time, at the latest event
+	skewed bool       `state:"report"` // the offset has changed, so durations on this clock can differ from the trace's
+
 	unblocked trace.Time `state:"unused: slack"`
 	closing   trace.Time `state:"unused: guests"` // the total running time during which a connection's Close blocked
 	slack     trace.Time
@@ -72,6 +75,26 @@ type Clock struct {
 func newClock(slack trace.Time) Clock {
 	return Clock{Step: 1, Running: forever / 4, unblocked: forever / 4, slack: slack}
 }
+
+// noteSkew records whether the clock has drifted or jumped, given one of the client's events.
+func (c *Clock) noteSkew(e *trace.Event) {
+	offset := e.Local - e.At
+	c.skewed = c.skewed || e.Jump != 0 || c.Step > 1 && offset != c.offset
+	c.offset = offset
+}
+
+// ClockText returns a suffix for a duration that was measured on the client's clock. It is empty as long as that clock
+// agrees with the trace's times.
+func (c *Clock) ClockText() string {
+	if c.skewed {
+		return " on the client's clock"
+	}
+	return ""
+}
+
+// Ago formats the time since m on the client's clock, as in "30 ms ago". Use it to report that the client acted too
+// early; see [Clock.MayHavePassed].
+func (c *Clock) Ago(m Moment) string { return trace.Span(c.Highest-m.Reading) + " ago" + c.ClockText() }
 
 // advance sets the clock to a new reading and returns the elapsed running time.
 func (c *Client) advance(reading trace.Time) (slept trace.Time) {

@@ -19,6 +19,7 @@ type attempt struct {
 	conn     trace.ConnID
 	dialedAt trace.Time // on the simulator's clock, like downAt
 	downAt   trace.Time // Never while the connection is up
+	lasted   trace.Time // from the dial to downAt or the current event, on the client's clock
 	dialResult
 
 	cutReply bool // the connection delivered only part of its last frame
@@ -63,6 +64,7 @@ var milestoneTexts = [...]string{
 func (c *Client) attemptOf(conn *Conn) attempt {
 	t := attempt{
 		conn: conn.ID, dialedAt: conn.Dial.at, downAt: trace.Never, dialResult: dialResult{node: conn.Node},
+		lasted:   c.Highest - conn.DialedAt.Reading,
 		cutReply: conn.unparsed > 0 && !conn.SawFatal(), cutWrite: conn.MidFrame || conn.Writing || conn.short,
 	}
 	switch {
@@ -219,14 +221,18 @@ func (c *Client) describeAttempts(attempts []attempt) (lines []string) {
 			groups = append(groups, group{dialResult: t.dialResult})
 		}
 		groups[i].count++
-		groups[i].longest = max(groups[i].longest, t.downAt-t.dialedAt)
+		groups[i].longest = max(groups[i].longest, t.lasted)
 	}
 
 	slices.SortStableFunc(groups, func(a, b group) int { return int(a.node - b.node) })
 	for _, g := range groups {
-		line := fmt.Sprintf("  %d to %s: %v", g.count, c.targetText(g.node), g.dialResult)
+		count := "once"
+		if g.count > 1 {
+			count = fmt.Sprint(g.count, " times")
+		}
+		line := fmt.Sprintf("  %s to %s: %v", count, c.targetText(g.node), g.dialResult)
 		if g.end == trace.ConnClosed && !g.sawFatal { // The duration helps identify which client timeout fired.
-			line += ", at most " + trace.Span(g.longest) + " after the dial"
+			line += ", at most " + trace.Span(g.longest) + " after the dial" + c.ClockText()
 		}
 		lines = append(lines, line)
 	}
@@ -261,13 +267,29 @@ func (c *Client) DescribeClose(e *trace.Event) (lines []string, request *trace.E
 	if e.Kind != trace.ConnClosed || c.Conn == nil {
 		return nil, nil
 	}
-	line := fmt.Sprintf("the connection was dialed %s ago", trace.Span(e.At-c.Conn.Dial.at))
+	line := "the connection was dialed " + c.Ago(c.Conn.DialedAt)
 	if oldest := First(c.Requests, func(req *Request) bool { return req.Conn == e.Conn }); oldest != nil {
 		request = c.EventOf(&oldest.Frame)
-		line += fmt.Sprintf("; its oldest unanswered request, %q, was written %s ago, in step %d",
-			request.Label(), trace.Span(e.At-request.At), request.Step)
+		line += fmt.Sprintf("; its oldest unanswered request, %q, was written %s, in step %d",
+			request.Label(), c.Ago(oldest.WrittenAt), request.Step)
 	}
 	return []string{line}, request
+}
+
+// DescribeAttribution returns a report line if the current event e is about an acquire frame that may be another call's
+// request with the wrong lease. Otherwise it returns nil.
+func (c *Client) DescribeAttribution(e *trace.Event) []string {
+	if !c.ByLease || e.Frame != wire.OpAcquire {
+		return nil
+	}
+	for _, call := range c.Calls {
+		if call != c.Call && !call.Release && call.Key == int32(e.Key) && call.NeedsRequest() {
+			return []string{fmt.Sprintf("frames are attributed to calls by their key and lease: if this frame was "+
+				"meant for the %s, which has no request yet, then its lease is wrong and should be %s",
+				trace.OperationText(c.Index, call.Op), trace.Span(call.Lease))}
+		}
+	}
+	return nil
 }
 
 // DescribeSplit returns a report line if the current event e completes a frame that began in an earlier write.

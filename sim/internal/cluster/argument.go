@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 
 	"ticketing/model/fault"
@@ -37,6 +39,22 @@ func (w *workload) spoilArgument(v *caller, e *trace.Event, in *adapter.Input) {
 		in.Key = w.drawBadKey(in.Key)
 	}
 	e.Word, e.Wait, e.Lease = []byte(in.Key), in.Wait, in.Lease
+	v.invalid = true
+}
+
+// noteInvalidCall adds a note to a client's panic if one of its pending calls has a bad argument. Without the note, the
+// reader would look for the cause in ordinary calls.
+func (w *workload) noteInvalidCall(f *trace.Failure) {
+	if f == nil || f.Property != adapter.PropertyPanic || len(f.Clients) == 0 {
+		return
+	}
+	client := f.Clients[0]
+	if v := w.findCaller(int(client), func(v *caller) bool { return v.state == acquiring && v.invalid }); v != nil {
+		note := fmt.Sprintf("the pending %s is invalid on purpose (%v): the wire cannot carry its key, wait or lease, "+
+			"so the client must refuse it with an error",
+			trace.OperationText(client, trace.OpOf(v.index, trace.PartAcquire)), fault.BadArgument)
+		f.Notes = slices.Insert(slices.Clip(f.Notes), min(1, len(f.Notes)), note) // The panic's message stays first.
+	}
 }
 
 // badLeaseOp returns client c's pending acquire of key whose lease is too long, or 0. There is at most one.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/bits"
+	"strings"
 
 	"ticketing/model/probe"
 	"ticketing/model/trace"
@@ -101,7 +101,7 @@ func (c *Cluster) Reset(p *Params, src choice.Source) {
 	e.queue.Reset(slotCount, p.Instants)
 
 	beginStep(e, 0)
-	e.log.reset(&e.p, &e.names)
+	e.log.reset(&e.p, &e.names, !c.clients.adapter.Core)
 	c.nemesis.nemesisState = nemesisState{}
 	c.servers.reset()
 	c.clients.reset()
@@ -265,6 +265,9 @@ func (c *Cluster) Params() *Params { return &c.env.p }
 // Overdue reports whether the cluster has reached its deadline for becoming quiescent; see Params.QuiescentIn.
 func (c *Cluster) Overdue() bool { return c.Now() >= c.env.quiescentBy }
 
+// pendingCallsMax is the number of calls that PendingWork names for each client.
+const pendingCallsMax = 4
+
 // PendingWork returns a human-readable description of the work that keeps the cluster from becoming quiescent.
 func (c *Cluster) PendingWork() []string {
 	p := &c.env.p
@@ -272,13 +275,22 @@ func (c *Cluster) PendingWork() []string {
 		trace.Seconds(c.env.quiescentBy-p.QuiescentIn), trace.Seconds(c.Now()))}
 	for i := range c.clients.all {
 		client := &c.clients.all[i]
-		open := 0
+		var open []string
 		for k := range p.allCallers() {
-			open += bits.OnesCount8(c.workload.of(i, k).open)
+			for part := range trace.NumParts {
+				if c.workload.of(i, k).open&(1<<part) != 0 {
+					open = append(open, "the "+trace.OperationText(int16(i), trace.OpOf(k, part)))
+				}
+			}
 		}
-		if open > 0 || client.closing && !client.closed {
-			lines = append(lines, fmt.Sprintf("client %d: %d operations have no outcome, closed=%v",
-				i, open, client.closed))
+		if len(open) > pendingCallsMax {
+			open = append(open[:pendingCallsMax], fmt.Sprint(len(open)-pendingCallsMax, " more"))
+		}
+		if client.closing && !client.closed {
+			open = append(open, fmt.Sprintf("client %d's Close", i))
+		}
+		if open != nil {
+			lines = append(lines, "these calls have not returned: "+strings.Join(open, ", "))
 		}
 		if !client.closed {
 			lines = append(lines, c.env.log.checker.DescribeDials(i)...)

@@ -189,5 +189,6 @@ func (c *Cluster) recoverClient() {
 		f := trace.Failure{Property: adapter.PropertyPanic, Site: frames[0].Function, Notes: notes}
 		e.ending.fatal = e.stamped(f)
 	}
+	c.workload.noteInvalidCall(e.ending.fatal)
 	e.leave()
 }

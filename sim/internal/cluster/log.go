@@ -30,11 +30,12 @@ type log struct {
 	alteredStep int64 `state:"own"`
 }
 
-// reset prepares the log, the invariant checker and the listeners for a new run.
-func (l *log) reset(p *Params, names *Names) {
+// reset prepares the log, the invariant checker and the listeners for a new run. For byLease, see
+// [invariant.Config].
+func (l *log) reset(p *Params, names *Names, byLease bool) {
 	l.alteredStep = 0
 	l.hash = 0x9e3779b97f4a7c15
-	l.checker.Reset(p.invariantConfig(names))
+	l.checker.Reset(p.invariantConfig(names, byLease))
 	l.header = p.Header()
 	for _, o := range l.listeners {
 		o.Start(&l.header)

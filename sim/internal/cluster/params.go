@@ -163,7 +163,7 @@ type NemesisParams struct {
 }
 
 // invariantConfig returns the parameters that the invariants depend on.
-func (p *Params) invariantConfig(names *Names) invariant.Config {
+func (p *Params) invariantConfig(names *Names, byLease bool) invariant.Config {
 	return invariant.Config{
 		Nodes:      p.Nodes,
 		Clients:    p.Clients,
@@ -177,6 +177,7 @@ func (p *Params) invariantConfig(names *Names) invariant.Config {
 		Addrs:      names.Addrs,
 		SecretSize: len(names.Secret),
 		KeyNames:   p.Keys,
+		ByLease:    byLease,
 		Traits:     p.Traits,
 	}
 }

@@ -75,6 +75,7 @@ type caller struct {
 	// promised is true if the caller promised to release the grant of its latest acquire.
 	promised bool
 
+	invalid  bool     `state:"unused: the core gets no bad arguments"` // the latest acquire has a bad argument
 	badLease uint32   `state:"unused: the core gets no bad arguments"` // the latest acquire's lease, if too long
 	attempts attempts `state:"unused: only guests retry"`              // of the latest acquire
 
@@ -311,7 +312,7 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *a
 	v.state = acquiring
 	v.open |= 1 << trace.PartAcquire
 	v.returned, v.written, v.promised, v.cancelledBy = 0, false, false, fault.None
-	v.badLease, v.badWaitEnds, v.attempts = 0, 0, attempts{}
+	v.invalid, v.badLease, v.badWaitEnds, v.attempts = false, 0, 0, attempts{}
 
 	in := w.clients.newInput(adapter.Acquire)
 	in.Op = trace.OpOf(v.index, trace.PartAcquire)
