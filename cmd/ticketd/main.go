@@ -18,12 +18,8 @@
 // tokens start at the Unix time in nanoseconds, so they keep increasing across restarts unless the system clock is set
 // back. Any client that knows the secret can release any lock and exhaust the server's connections and queues.
 //
-// The flags --tls-cert and --tls-key enable TLS. Each rejected connection is logged to standard output. Commands are
-// read from standard input, one per line:
-//
-//	lead N     make node N the leader
-//	lead none  leave the server without a leader
-//	status     print the leader and the counters
+// The flags --tls-cert and --tls-key enable TLS. Each rejected connection is logged to standard output. Commands on
+// standard input change the leader and print counters; --help lists them.
 //
 // The exit status is 0 after a shutdown signal, and 2 if an argument or file is invalid or an address is in use.
 package main
@@ -62,8 +58,19 @@ type cli struct {
 	TLSCert      string        `name:"tls-cert" help:"Serve TLS with this certificate (PEM)."`
 	TLSKey       string        `name:"tls-key" help:"Private key for --tls-cert (PEM)."`
 	RotateLeader time.Duration `help:"Make the next node the leader at this interval."`
-	Violate      string        `enum:",double-grant,early-expiry" default:"" help:"Bug to inject every 20 grants."`
+	Violate      string        `enum:",double-grant,early-expiry" default:"" placeholder:"BUG" help:"${violate}"`
 }
+
+const description = `An in-memory Ticketing server for trying out and testing clients.
+
+It reads these commands from standard input, one per line:
+
+	lead N     make node N the leader
+	lead none  leave the server without a leader
+	status     print the leader and the counters`
+
+const violateHelp = "Break the lock on purpose every 20 grants: double-grant grants a held lock again, and " +
+	"early-expiry ends a lease after a tenth of its duration."
 
 func main() {
 	signal.Ignore(syscall.SIGPIPE) // Keep serving when nobody reads the output any more.
@@ -78,7 +85,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 	var c cli
 	helped := false
 	parser := kong.Must(&c, kong.Name("ticketd"), kong.Writers(stdout, stdout), kong.Exit(func(int) { helped = true }),
-		kong.Description("An in-memory Ticketing server for trying out and testing clients."))
+		kong.Description(description), kong.Vars{"violate": violateHelp})
 	if _, err := flags.Parse(parser, args); err != nil || helped {
 		return err
 	}

@@ -254,7 +254,11 @@ func TestInvalidArguments(t *testing.T) {
 	t.Setenv("TICKETD_SECRET", "")
 	err = run(context.Background(), []string{"--listen=:0"}, strings.NewReader(""), io.Discard)
 	require.ErrorContains(t, err, "--listen: :0 is not a loopback address")
-	require.NoError(t, run(context.Background(), []string{"--help"}, strings.NewReader(""), io.Discard))
+	var help strings.Builder
+	require.NoError(t, run(context.Background(), []string{"--help"}, strings.NewReader(""), &help))
+	for _, word := range []string{"lead none", "status", "double-grant", "early-expiry"} {
+		require.Contains(t, help.String(), word)
+	}
 }
 
 // The Kubernetes manifest uses valid flags. Kong only honours --help if the flags before it parse.
