@@ -32,7 +32,7 @@ var (
 	example = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```\n|`([^`\n]+)`")
 	// inlineCommand matches inline code that is a complete command. It matches .ci/nightly only with SWEEP_FOR set,
 	// because the default run takes eight hours.
-	inlineCommand = regexp.MustCompile(`^(go run \./cmd/|go test \./seeds|SWEEP_FOR=)`)
+	inlineCommand = regexp.MustCompile(`^(go run \./cmd/|SWEEP_FOR=)`)
 
 	// timing matches the output that differs between two runs of a command.
 	timing = regexp.MustCompile(`\([^()]*/s, hash`)
@@ -46,7 +46,6 @@ var shorten = strings.NewReplacer(
 	"--nodes 3", "--seeds 0..100 --nodes 3",
 	"SWEEP_FOR=10s", "SWEEP_FOR=2s",
 	"ticketsim explore", "ticketsim explore --scope redirect --calls 1",
-	"go test ./seeds", "go test -vet=off -run Corpus/calm ./seeds",
 	"go test ./...", "go list -deps -test ./...",
 )
 
@@ -201,7 +200,7 @@ func anchors(t *testing.T, name string) (anchors []string) {
 }
 
 // transcript runs the commands of a console block and returns them, each followed by its standard output. Only the
-// walkthrough's commands may fail, and only by reporting a violation.
+// walkthrough's commands may fail: its regression test, and the others only by reporting a violation.
 func transcript(t *testing.T, dir, block string) string {
 	var text strings.Builder
 	for line := range strings.Lines(block) {
@@ -218,7 +217,8 @@ func transcript(t *testing.T, dir, block string) string {
 		// go run exits with status 1 after any failure, and prints the program's own status.
 		isViolation := strings.HasSuffix(stderr.String(), "exit status 1\n")
 		hasBug := sweepCommand.MatchString(line) || shrinkCommand.MatchString(line)
-		if !hasBug || !isViolation {
+		isRegressionTest := strings.HasPrefix(command, "go test ./seeds")
+		if !isRegressionTest && !(hasBug && isViolation) {
 			require.NoError(t, err, "%s%s%s", line, out, &stderr)
 		}
 		text.WriteString(line + string(out))

@@ -39,7 +39,7 @@ var (
 		`node \d grants lock a to owner 1: token \d\n` +
 		`fault on connection 1 .*\n` +
 		`.* ends: not-sent .*\n` +
-		`.* ends: timed-out\n(\$|$)`)
+		`.* ends: timed-out\n(\x60|$)`) // The backquote ends the block.
 )
 
 // reportedSeed returns the seed in a sweep's output, or "" unless the only finding is the one that the README explains,
@@ -68,6 +68,7 @@ func shrinkArgs(t *testing.T, readme string) string {
 
 // requireProseFits checks that the output shown in readme matches the surrounding explanation.
 func requireProseFits(t *testing.T, readme string) {
+	require.Contains(t, readme, "\nFAIL\n", "the regression test must fail while the bug is planted")
 	require.Equal(t, shrunkSeed(t, readme), reportedSeed(readme), "the README must shrink the reported seed")
 	require.True(t, cause.MatchString(readme), "the shrunk run does not match %s", cause)
 }
