@@ -90,7 +90,7 @@ func (x *exploration) print(w io.Writer) {
 	case x.Violation != nil:
 		fmt.Fprintf(w, "%s: violation of %s, after %.1f s\n", x.Scope, x.Violation.Property, x.Seconds)
 	case x.Complete:
-		fmt.Fprintf(w, "%s: complete, %s\n", x.Scope, done)
+		fmt.Fprintf(w, "%s: complete, %s; all passed\n", x.Scope, done)
 	case x.Exhausted():
 		fmt.Fprintf(w, "%s: unknown (%s), %s\n", x.Scope, x.reason(), done)
 	case x.Limit == explore.LimitMemory: // The worker died, so only the state count is available.
@@ -152,15 +152,18 @@ func effort(states, histories uint64, seconds float64) string {
 }
 
 func printSize(w io.Writer, s explore.Size) {
-	printRow(w, "bounds", "%s, %s, %s, %s per client, %s",
+	printRow(w, "bounds", "%s, %s, %s, %s per client, %s per caller",
 		report.Plural(s.Nodes, "node"), report.Plural(s.Keys, "key"), report.Plural(s.Clients, "client"),
-		report.Plural(s.Calls, "concurrent call"), report.Plural(s.Rounds, "round"))
+		report.Plural(s.Calls, "concurrent caller"), report.Plural(s.Rounds, "acquire"))
 
-	var budgets []string
+	label := "fault budgets"
 	for _, b := range s.Faults {
-		budgets = append(budgets, fmt.Sprint(b.Fault, " ", b.Max))
+		printRow(w, label, "at most %s per path: %s (%s)", report.Plural(b.Max, "time"), b.About, b.Fault)
+		label = ""
 	}
-	printRow(w, "fault budgets", "%s", listOrNone(budgets))
+	if len(s.Faults) == 0 {
+		printRow(w, label, "none")
+	}
 }
 
 // printRow writes an indented label followed by formatted, word-wrapped text.
@@ -191,8 +194,17 @@ func reachOf(set rule.Set) reach {
 }
 
 func (r reach) print(w io.Writer) {
-	printRow(w, "rules reached", "%d of %d: %s", len(r.Rules), len(reachOf(rule.Every).Rules), listOrNone(r.Rules))
-	printRow(w, "also reached", "%s", listOrNone(r.Others))
+	var contract, policy []string
+	for _, id := range slices.Concat(r.Rules, r.Others) {
+		if rule.KindOf(id) == rule.Policy {
+			policy = append(policy, id)
+		} else {
+			contract = append(contract, id)
+		}
+	}
+	printRow(w, "rules reached", "%d of %d contract rules: %s", len(contract), rule.NumContract, listOrNone(contract))
+	printRow(w, "also reached", "%d of %d policy rules: %s", len(policy), rule.NumInvariants-rule.NumContract,
+		listOrNone(policy))
 }
 
 // An explorationTotal aggregates the results of several scopes.
@@ -225,8 +237,12 @@ func (t *explorationTotal) add(x *exploration) {
 }
 
 func (t *explorationTotal) print(w io.Writer) {
-	fmt.Fprintf(w, "together: %d of %d scopes complete, %s\n",
+	line := fmt.Sprintf("together: %d of %d scopes complete, %s",
 		t.Completed, t.Scopes, effort(t.States, t.Histories, t.Seconds))
+	if t.Completed == t.Scopes {
+		line += "; all passed"
+	}
+	fmt.Fprintln(w, line)
 	t.Reached.print(w)
 	printRow(w, "not reached", "%s", listOrNone(slices.Concat(t.Missed.Rules, t.Missed.Others)))
 	printCannotFail(w, t.CannotFail)

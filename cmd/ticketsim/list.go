@@ -18,7 +18,8 @@ type listCmd struct {
 }
 
 const faultsHelp = `
---faults takes a list of these names. Groups can be shortened to a unique prefix, such as "reorder".
+--faults takes a list of these names. A name with a dot is one fault, as traces show it. A name without a dot
+is a group of faults, and can be shortened to a unique prefix: "reorder" stands for reordered-reply.
   drop=0.2   on in every run; the rate is the probability at each opportunity, from 0 to 1
   drop       on in every run; the seed draws a rate of 0.05, 0.2 or 0.5
   drop=0     never injected
@@ -121,6 +122,9 @@ func aboutFault(f fault.Fault) string {
 	}
 	about += ": " + row.Text + "."
 
+	if row.Group != fault.NoGroup {
+		about += fmt.Sprintf(" In the group %v.", row.Group)
+	}
 	if f.IsFamily() {
 		about += " The trace shows which variant was injected."
 	}

@@ -108,32 +108,35 @@ func (e *Event) callSentence() string {
 		if e.Promised {
 			text += ", promising to release it"
 		}
-		return text + e.contextText()
+		return text + e.oddityText()
 	case ReleaseCalled:
 		text := fmt.Sprintf("%s calls release: lock %s, token %s (its %s)",
 			caller, KeyText(e.Key), NumberText(e.Token), PartText(e.Op))
 		if e.Promised {
 			text += ", as promised"
 		}
-		return text + e.contextText()
+		return text + e.oddityText()
 	case CancelCalled:
 		return caller + " cancels its " + PartText(e.Op)
 	case CloseCalled:
-		return caller + " is closed"
+		return "Close is called on " + caller
 	case CloseRepeated:
-		return caller + " is closed again"
+		return "Close is called again on " + caller
 	case OutcomeReached:
 		return "the " + OperationText(e.Client, e.Op) + " ends: " + e.outcomeText()
 	}
 	return ""
 }
 
-// contextText returns a suffix noting that the call's context was already done, or "" if it was not.
-func (e *Event) contextText() string {
-	if e.Fault != fault.DoneContext {
-		return ""
+// oddityText returns a suffix that says what is deliberately unusual about a call, or "".
+func (e *Event) oddityText() string {
+	switch e.Fault {
+	case fault.DoneContext:
+		return ", with a context that is already done"
+	case fault.BadArgument:
+		return ", which is invalid on purpose"
 	}
-	return ", with a context that is already done"
+	return ""
 }
 
 func (e *Event) clientSentence() string {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ticketing/model/fault"
 	"ticketing/sim"
@@ -54,6 +55,7 @@ type Budget struct {
 	// simulator component that disrupts the cluster from outside, for example by changing the leader.
 	Fault string `json:"fault"`
 	Max   int    `json:"max"`
+	About string `json:"-"` // what the fault does
 }
 
 // SizeOf returns the bounds of the scope in s after applying any overrides, or an error if [Run] would reject s.
@@ -63,10 +65,15 @@ func SizeOf(s sim.Spec) (Size, error) {
 		return Size{}, err
 	}
 
-	budgets := []Budget{{"nemesis", p.Nemesis.Budget}}
+	var budgets []Budget
+	var actions []string
 	for f := range fault.All {
-		budgets = append(budgets, Budget{f.String(), int(p.Budgets[f])})
+		budgets = append(budgets, Budget{f.String(), int(p.Budgets[f]), f.Row().Text})
+		if f.Row().Per == fault.Turn && p.Rates[f] > 0 {
+			actions = append(actions, f.Row().Text)
+		}
 	}
+	budgets = slices.Insert(budgets, 0, Budget{"nemesis", p.Nemesis.Budget, strings.Join(actions, ", or ")})
 	return Size{
 		Nodes: p.Nodes, Keys: len(p.Keys), Clients: p.Clients, Calls: p.Callers, Rounds: p.Rounds,
 		Faults: slices.DeleteFunc(budgets, func(b Budget) bool { return b.Max == 0 }),
