@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"ticketing/checker/invariant"
 	"ticketing/model/fault"
@@ -31,6 +32,8 @@ type Result struct {
 	Property string `json:"property,omitempty"`
 	// Symptom distinguishes different failures of the same property; see [trace.Failure.Symptom].
 	Symptom string `json:"symptom,omitempty"`
+	// Function names the Go function that panicked. It is empty for all other failures.
+	Function string `json:"function,omitempty"`
 	// Evidence is a human-readable explanation of the verdict, split into lines. Programs should use Failure instead.
 	Evidence []string `json:"evidence,omitempty"`
 	// Failure is the reason for the verdict; see [Decisive]. It is nil if the run passed or if the failure was detected
@@ -63,6 +66,30 @@ type Result struct {
 // ID returns the failure ID (see [trace.Failure.ID]), or "pass" if the run passed. Findings, replay files and lists of
 // known violations all identify failures by this ID.
 func (r *Result) ID() string { return cmp.Or(trace.JoinID(r.Property, r.Symptom), r.Verdict.String()) }
+
+// Title returns a sentence that says what went wrong, or "" if r violates no property. One rule covers one kind of
+// mistake, but a property such as "panic" covers many, so its title goes on to say what was observed.
+func (r *Result) Title() string {
+	const observedMax = 200
+	violated, _ := property.Find(r.Property)
+	if violated.Title == "" || len(r.Evidence) == 0 || !property.OfSimulator(r.Property) {
+		return violated.Title
+	}
+	title := strings.TrimSuffix(violated.Title, ".")
+	if r.Function != "" {
+		title += " in " + r.Function
+	}
+	return fmt.Sprintf("%s: %.*s.", title, observedMax, strings.TrimPrefix(r.Evidence[0], "panic: "))
+}
+
+// Length returns the number of steps that a report of r shows. A run is shown up to its failure, unless only the check
+// of its complete history finds the failure.
+func (r *Result) Length() int64 {
+	if property.OfHistory(r.Property) {
+		return r.Steps
+	}
+	return r.Step
+}
 
 // Fails reports whether r counts as a failure. Every verdict other than [Pass] is a failure, with one exception: if the
 // scenario makes the server misbehave on purpose, detecting that misbehavior is the expected result.
@@ -143,6 +170,9 @@ func (r *Result) setFailure(f *trace.Failure) {
 	r.Property = f.Property
 	r.Symptom = f.Symptom()
 	r.Evidence = f.Evidence()
+	if f.Property == adapter.PropertyPanic && r.Driver == "" {
+		r.Function = f.Site
+	}
 }
 
 //go:generate go tool -modfile=../.ci/go.mod stringer -type=Verdict -linecomment

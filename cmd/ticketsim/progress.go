@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -21,7 +22,7 @@ var progressDelay = 2 * time.Second
 
 // work describes a task whose progress is shown.
 type work struct {
-	activity string        // description of a task that counts nothing; it replaces unit, atMost and limit
+	activity string        // description of a task without a rate; it replaces unit, atMost and limit
 	unit     string        // plural noun for what is counted
 	atMost   bool          // the total is only an upper bound
 	limit    time.Duration // time limit; 0 means none
@@ -113,10 +114,7 @@ func (p *progress) text(took time.Duration) string {
 	defer p.mu.Unlock()
 
 	line := fmt.Sprintf("%v: ", took.Round(time.Second))
-	if p.activity != "" {
-		return line + p.activity
-	}
-	line += fmt.Sprintf("%s %s, %s/s", report.FormatNumber(p.done), p.unit, formatRate(p.done, took))
+	line += cmp.Or(p.activity, fmt.Sprintf("%s %s, %s/s", report.FormatNumber(p.done), p.unit, formatRate(p.done, took)))
 	if p.note != "" {
 		line += ", " + p.note
 	}

@@ -50,7 +50,7 @@ func (c *reportCmd) Run(t *tool) error {
 	}
 
 	err = errors.Join(err, checkReport(r, found.empty), context.Cause(t.ctx))
-	_, r.Failed = statusOf(err)
+	_, r.Reasons = explainStatus(err)
 	c.print(t, r)
 	return errors.Join(err, removeErr, c.write(t, r, session))
 }
@@ -110,11 +110,14 @@ const missingShardsMax = 8
 // checkTotal returns the verdicts of a sweep's shards as an error, or nil if all shards are present and passed.
 func checkTotal(total *report.Total) (err error) {
 	for _, r := range total.Shards {
-		s, reason := statusOf(errors.Join(checkFailures(r), exitWith(statusUnknown, "the sweep did not finish")))
+		s, reasons := explainStatus(errors.Join(checkFailures(r), exitWith(statusUnknown, "the sweep did not finish")))
 		if r.Verdict != nil {
-			s, reason = status(r.Verdict.Status), r.Verdict.Reason
+			s, reasons = status(r.Verdict.Status), strings.Split(r.Verdict.Reason, "\n")
 		}
-		if s != statusPassed {
+		if s == statusPassed {
+			continue
+		}
+		for _, reason := range reasons {
 			err = errors.Join(err, exitWith(s, "%s: %s", r.Dir, reason))
 		}
 	}

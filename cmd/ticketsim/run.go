@@ -210,7 +210,7 @@ func (c *runCmd) shrinkFlag() string {
 // mustShow reports whether the output needs the events or the debug prints of the run in r.
 func (c *runCmd) mustShow(s *sweep.Session, r *runReport) bool {
 	isRequested := c.Trace || c.Stacks || c.JSON || c.History != "" || c.Record != ""
-	return isRequested || r.Result.Verdict != sim.Pass || s.HidesRuns()
+	return isRequested || r.File != "" || r.Result.Verdict != sim.Pass || s.HidesRuns()
 }
 
 // writeHistory implements --history.
@@ -234,7 +234,7 @@ func (t *tool) shrink(s *sweep.Session, r *runReport) error {
 		return err
 	}
 	shrunk.File.Comment = "" // The file's comment describes the original run.
-	r.original, r.Recording, r.shrinkNote = r.Replayed.File, shrunk, end.Note(s.ShrinkEffort)
+	r.original, r.Recording, r.shrinkNote = new(r.Result), shrunk, end.Note(s.ShrinkEffort)
 	return nil
 }
 
@@ -374,8 +374,6 @@ func (c *runCmd) show(t *tool, s *sweep.Session, r *runReport) (replay.Recording
 		r.stream = func(show func(timeline.Event)) error { return streamTrace(s, file, show) }
 	case c.Trace:
 		r.shown = r.timeline.Select(func(*timeline.Event) bool { return true })
-	case r.Fails():
-		r.shown = r.timeline.Select(func(e *timeline.Event) bool { return e.Causal })
 	}
 	return again, err
 }

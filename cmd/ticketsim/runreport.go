@@ -33,9 +33,9 @@ type runReport struct {
 	isShown    bool         // whether runCmd.show has collected the events of the current run
 	timeline   *timeline.Timeline
 	history    *model.History
-	shown      []*timeline.Event                     // events to print
+	shown      []*timeline.Event                     // the events to print with --trace
 	stream     func(show func(timeline.Event)) error // replays a trace too long to keep in memory; may be nil
-	original   *replay.File                          // the run before shrinking; nil without --shrink
+	original   *sim.Result                           // the run before shrinking; nil without --shrink
 	shrinkNote string                                // why a shorter run may still exist; may be empty
 }
 
@@ -139,7 +139,7 @@ func (r *runReport) printDetails(w io.Writer) (err error) {
 	failed := r.Fails()
 	if failed {
 		fmt.Fprint(w, report.Describe(&r.Result))
-	} else if r.File == "" && r.Result.Verdict == sim.Assumption {
+	} else if r.Result.Verdict == sim.Assumption {
 		fmt.Fprintf(w, "passed: the server broke %s on purpose, and the invariants caught it\n", r.Result.Property)
 	}
 	for _, id := range r.Result.Violations {
@@ -154,15 +154,13 @@ func (r *runReport) printDetails(w io.Writer) (err error) {
 			fmt.Fprintf(w, "another run fails with %s:\n%s", id, report.Describe(&other.Result))
 		}
 	}
-	if r.File == "" && r.original == nil {
-		printTested(w, &r.Result, r.timeline.Run.Parameters)
-	}
+	printTested(w, &r.Result, r.timeline.Run.Parameters)
 
 	if r.original != nil {
-		heading := report.ShrunkText(r.original.Step, r.original.Scenario, &r.Result)
+		heading := report.ShrunkText(r.original, &r.Result)
 		fmt.Fprint(w, trace.WrapNarrow(heading+", with "+faultsText(&r.Result.Injected)+":", 0))
 	}
-	if r.original != nil && !r.traced {
+	if failed && !r.traced {
 		fmt.Fprint(w, r.timeline.Text())
 	} else {
 		r.timeline.WriteText(w, slices.Values(r.shown))
@@ -210,9 +208,9 @@ func (r *runReport) verdict() string {
 	return fmt.Sprintf("%s: %s (%s)", r.File, r.State, r.Why)
 }
 
-// printTested writes a run's summary and its randomly chosen parameters.
+// printTested writes a run's randomly chosen parameters, and its summary unless that would distract from a failure.
 func printTested(w io.Writer, res *sim.Result, params []trace.Parameter) {
-	if res.Summary.Runs() > 0 { // a hung run has no summary
+	if !res.Fails() {
 		fmt.Fprint(w, report.DetailsText(res.Spec, &res.Summary))
 	}
 	fmt.Fprint(w, "parameters:\n", report.ParametersText(params))
@@ -223,7 +221,7 @@ func (r *runReport) writeJSON(w io.Writer) error {
 	run.Build = r.Build.String()
 	run.Command = r.Command
 	if r.original != nil {
-		run.Shrunk = r.original.Step
+		run.Shrunk = r.original.Length()
 	}
 	run.ShrinkNote = r.shrinkNote
 	if r.File != "" {

@@ -45,22 +45,28 @@ func exitWith(s status, format string, args ...any) error {
 	return &statusError{status: s, reason: fmt.Sprintf(format, args...)}
 }
 
-// statusOf returns the exit status for err, and all of its reasons on one line, most severe first. A reason that
-// repeats the previous one is left out.
+// statusOf returns the exit status for err, and all of its reasons on one line.
 func statusOf(err error) (status, string) {
+	s, reasons := explainStatus(err)
+	return s, strings.Join(reasons, "; ")
+}
+
+// explainStatus returns the exit status for err, and its reasons, one line each and most severe first. A reason that
+// repeats the previous one is left out.
+func explainStatus(err error) (status, []string) {
 	reasons := reasonsOf(err)
 	if len(reasons) == 0 {
-		return statusPassed, ""
+		return statusPassed, nil
 	}
 
 	slices.SortStableFunc(reasons, func(a, b *statusError) int {
 		return slices.Index(severity, a.status) - slices.Index(severity, b.status)
 	})
-	var line []string
+	var lines []string
 	for _, r := range reasons {
-		line = append(line, strings.ReplaceAll(strings.TrimSpace(r.reason), "\n", "; "))
+		lines = append(lines, strings.ReplaceAll(strings.TrimSpace(r.reason), "\n", "; "))
 	}
-	return reasons[0].status, strings.Join(slices.Compact(line), "; ")
+	return reasons[0].status, slices.Compact(lines)
 }
 
 // isHostLimit reports whether err is due to a limit of the host.

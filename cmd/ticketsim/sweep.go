@@ -67,8 +67,8 @@ func (c *sweepCmd) Run(t *tool) error {
 			return in, loadErr
 		},
 		Judge: func(r *sweep.Result) sweep.Verdict {
-			s, reason := statusOf(c.reasons(r))
-			return sweep.Verdict{Status: int(s), Reason: reason}
+			s, reasons := explainStatus(c.reasons(r))
+			return sweep.Verdict{Status: int(s), Reason: strings.Join(reasons, "\n")}
 		},
 	}
 	if os.Getenv("GOGC") == "" {
@@ -193,6 +193,11 @@ func (w *sweepWatcher) Begin(phase sweep.Phase, r *sweep.Result) {
 func (w *sweepWatcher) Update(r *sweep.Result) {
 	w.announcer.Update(&r.Total)
 	w.progress.update(r.Seeds-w.earlierSeeds, r.Range().Len()-w.earlierSeeds, fmt.Sprint("findings: ", r.NumFindings()))
+}
+
+// Shrunk implements [sweep.Watcher].
+func (w *sweepWatcher) Shrunk(done, total int) {
+	w.progress.update(0, 0, fmt.Sprintf("%d of %d done", done, total))
 }
 
 // end stops reporting the progress of the current phase, if there is one.

@@ -40,7 +40,7 @@ func TestProgressText(t *testing.T) {
 		{work{unit: "seeds", limit: time.Minute}, 5000, 20_000, "5,000 seeds, 500/s, 2 found, about 30s left"},
 		{work{unit: "states", atMost: true}, 10, 20, "10 states, 1.0/s, 2 found, at most 10s left"},
 		{work{unit: "bytes"}, 0, 0, "0 bytes, 0/s, 2 found"},
-		{work{activity: "waiting"}, 0, 0, "waiting"},
+		{work{activity: "waiting"}, 0, 0, "waiting, 2 found"},
 	} {
 		p := progress{work: c.work}
 		p.update(c.done, c.total, "2 found")

@@ -75,6 +75,12 @@ func OfHistory(id string) bool {
 	return id == ValidHistory || slices.ContainsFunc(checker.Properties, hasID)
 }
 
+// OfSimulator reports whether the property is one of the simulator's own, rather than a rule or a linearizability
+// condition.
+func OfSimulator(id string) bool {
+	return slices.ContainsFunc(ofSimulator, func(p checker.Property) bool { return p.ID == id })
+}
+
 // NeedsRepeat reports whether checking the property requires comparing several runs (see sim.Config.Repeat).
 func NeedsRepeat(id string) bool {
 	return id == adapter.PropertyDeterminism || id == Nondeterminism || id == Clone

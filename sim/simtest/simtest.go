@@ -347,7 +347,7 @@ func shrinkAndDraw(ctx context.Context, s *sweep.Session, res sim.Result) (_ *re
 		return nil, "", err
 	}
 	if err == nil { // Some failures, such as crashes, cannot be shrunk.
-		origin = fmt.Sprintf("seed %d was %s", res.Seed, report.ShrunkText(file.Step, file.Scenario, &short.Result))
+		origin = fmt.Sprintf("seed %d was %s", res.Seed, report.ShrunkText(&res, &short.Result))
 		file, res = short.File, short.Result
 	}
 	description = report.Describe(&res) + trace.WrapNarrow("    "+origin, 8)

@@ -5,6 +5,7 @@ import (
 	"encoding/xml"
 	"io"
 	"slices"
+	"strings"
 
 	"ticketing/sim"
 	"ticketing/sim/tool/sweep"
@@ -43,8 +44,8 @@ type junitProblem struct {
 func (r *Report) WriteJUnit(w io.Writer) error {
 	overall := junitSuite{Name: "sweep"}
 	verdict := overall.testCase("verdict")
-	if r.Failed != "" {
-		verdict.Error = &junitProblem{Message: r.Failed}
+	if len(r.Reasons) > 0 {
+		verdict.Error = &junitProblem{Message: strings.Join(r.Reasons, "; ")}
 		overall.Errors = 1
 	}
 	for _, t := range r.Totals {

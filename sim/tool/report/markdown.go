@@ -19,13 +19,17 @@ const (
 // each rule follow, and then as many findings as fit in 900 kB.
 func (r *Report) WriteSummary(w io.Writer) error {
 	var b strings.Builder
+	titles := r.titles()
 	if len(r.Findings) > 0 && r.Findings[0].Fails() {
-		b.WriteString(r.topFindingMarkdown(&r.Findings[0]))
+		b.WriteString(r.topFindingMarkdown(&r.Findings[0], titles[0]))
 	}
-	if r.Failed == "" {
+	if len(r.Reasons) == 0 {
 		b.WriteString("## Passed\n\n")
 	} else {
-		fmt.Fprintf(&b, "## Not passed: %s\n\n", escapeMarkdown(r.Failed))
+		fmt.Fprintf(&b, "## Not passed: %s\n\n", escapeMarkdown(r.Reasons[0]))
+		for _, reason := range r.Reasons[1:] {
+			fmt.Fprintf(&b, "%s\n\n", escapeMarkdown(sentence(reason)))
+		}
 	}
 
 	b.WriteString(r.directoryTable().markdown())
@@ -48,8 +52,8 @@ func (r *Report) WriteSummary(w io.Writer) error {
 		b.WriteString("\n### All findings\n")
 	}
 	for i, f := range r.Findings {
-		section := fmt.Sprintf("\n<details><summary>%s: %s</summary>\n\n%s%s\n</details>\n",
-			headline(&f), escapeMarkdown(f.ID), codeBlock(details(&f)), commandBlock(&f))
+		section := fmt.Sprintf("\n<details><summary>%s: %s<br>%s</summary>\n\n%s%s\n</details>\n",
+			headline(&f), escapeMarkdown(f.ID), escapeMarkdown(titles[i]), codeBlock(details(&f)), commandBlock(&f))
 		if b.Len()+len(section) > summaryBytesMax {
 			fmt.Fprintf(&b, "\n%d more findings are in findings.json.\n", len(r.Findings)-i)
 			break
@@ -62,8 +66,8 @@ func (r *Report) WriteSummary(w io.Writer) error {
 }
 
 // topFindingMarkdown renders a failing finding in full.
-func (r *Report) topFindingMarkdown(f *sweep.Finding) string {
-	text := fmt.Sprintf("## Failed: %s\n\n%s%s\n\n%s", escapeMarkdown(title(f)), codeBlock(details(f)),
+func (r *Report) topFindingMarkdown(f *sweep.Finding, title string) string {
+	text := fmt.Sprintf("## Failed: %s\n\n%s%s\n\n%s", escapeMarkdown(title), codeBlock(details(f)),
 		escapeMarkdown(r.foundText(f)), commandBlock(f))
 	if trace := r.topTraceText(f); trace != "" {
 		text += "\nThe trace of this run:\n\n" + codeBlock(trace)

@@ -18,7 +18,7 @@ type origin struct {
 }
 
 // Read builds a report from the latest result file in each of the given sweep directories, and from the given steps.
-// The caller sets Failed. Read returns an error if a latest result file is unreadable.
+// The caller sets Reasons. Read returns an error if a latest result file is unreadable.
 //
 // If night is not empty, only the sweeps and steps of that nightly run count. Otherwise all of them do.
 func Read(dirs []string, steps []Step, night string) (*Report, error) {

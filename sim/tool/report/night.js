@@ -61,8 +61,8 @@ function drawHeadline() {
     html('p.where', html('span', 'ticketsim'), html('span', count(runs, 'run')),
       html('span', night.night)),
     html('h1', n > 0 ? headline : failedSteps.length > 0 ? `${count(failedSteps.length, 'step')} did not pass.` :
-      reasons ? 'Not passed.' : 'No failures.'),
-    reasons && html('p.rule', html('b.bad', reasons)),
+      reasons?.length > 0 ? 'Not passed.' : 'No failures.'),
+    reasons?.map(reason => html('p.rule', html('b.bad', reason))),
     html('p.rule', html('b', bad(failed), `${grouped(failed)} of ${grouped(runs)} runs`),
       ` fail: ${proportion(failed, runs)}. ${compact(steps)} steps, ${compact(operations)} operations.`,
       missing?.length > 0 && html('b.bad', ` Required probes never hit: ${missing.join(', ')}.`)));
@@ -78,7 +78,7 @@ function drawFinding(f, i) {
     html('div',
       html('h2', hasData(page) ? button(f.title, async () => openPage(await data(page))) : f.title,
         f.state && html('em', f.state)),
-      html('p.rule', f.rule),
+      f.rule && html('p.rule', html('b', 'Property: '), f.rule),
       i === 0 && f.fails && html('ul.observed', f.evidence?.map(line => html('li', line))),
       html('p.rule', [f.found, f.file].filter(Boolean).join(' ')),
       f.command && command(f.command)),

@@ -6,7 +6,9 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
+	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/property"
 	"ticketing/sim/tool/replay"
@@ -28,7 +30,7 @@ type sweepPageData struct {
 	Core        bool                `json:"core"`    // whether the core was swept; if so, its coverage is shown
 	Missing     []string            `json:"missing"` // required coverage probes that were never hit
 	JobSteps    []Step              `json:"job_steps"`
-	Reasons     string              `json:"reasons"` // see [Report.Failed]
+	Reasons     []string            `json:"reasons"` // see [Report.Reasons]
 }
 
 type scorecard struct {
@@ -64,7 +66,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{Title: "ticketsim: sweep report"}
 	data := sweepPageData{
 		Night: r.NightText(), Directories: r.directoryTable(), History: r.historyTable(),
-		JobSteps: r.Steps, Findings: []findingRow{}, Reasons: r.Failed, ProbeRuns: probeRuns(r.Totals),
+		JobSteps: r.Steps, Findings: []findingRow{}, ProbeRuns: probeRuns(r.Totals),
 	}
 
 	sum := &data.Total
@@ -84,11 +86,15 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	data.Summary = slices.Concat(detailRows(&sum.Summary, clients...), otherFailureRows(sum.Findings), data.Summary)
 	sum.Findings, sum.ProbeRuns = nil, nil
 
-	for _, f := range r.Findings {
+	for _, reason := range r.Reasons {
+		data.Reasons = append(data.Reasons, sentence(reason))
+	}
+	titles := r.titles()
+	for i, f := range r.Findings {
 		violated, _ := property.Find(f.Example.Property)
 		row := findingRow{
-			Finding: &f, Title: title(&f), Rule: violated.Statement, Fails: f.Fails(), File: fileText(&f),
-			Steps: f.Shown().Step, Evidence: slices.Concat(f.Shown().Evidence, fileNotes(&f)),
+			Finding: &f, Title: titles[i], Rule: violated.Statement, Fails: f.Fails(), File: fileText(&f),
+			Steps: f.Shown().Length(), Evidence: slices.Concat(f.Shown().Evidence, fileNotes(&f)),
 		}
 		if row.Fails {
 			row.Found = r.foundText(&f)
@@ -112,10 +118,49 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	return p.write(w, "night.html", "page.css", "night.css", "lib.js", "night.js")
 }
 
-// title returns a sentence that says what went wrong in a finding.
-func title(f *sweep.Finding) string {
-	violated, _ := property.Find(f.Example.Property)
-	return cmp.Or(violated.Title, f.ID)
+// titles returns a sentence for each finding that says what went wrong, and that differs from all the others.
+func (r *Report) titles() []string {
+	titles := make([]string, len(r.Findings))
+	for i, f := range r.Findings {
+		titles[i] = cmp.Or(f.Shown().Title(), f.ID)
+	}
+
+	// Findings can share a rule, or even an ID. Add only what it takes to tell them apart.
+	for _, detail := range []func(*sweep.Finding) string{
+		observation,
+		func(f *sweep.Finding) string { return " (client " + f.Example.ClientName() + ")" },
+		func(f *sweep.Finding) string { return " (" + f.ID + onBuild(f) + ")" },
+	} {
+		before := slices.Clone(titles)
+		for i := range titles {
+			own := detail(&r.Findings[i])
+			for j := range titles {
+				if before[j] == before[i] && detail(&r.Findings[j]) != own {
+					titles[i] = before[i] + own
+				}
+			}
+		}
+	}
+	return titles
+}
+
+// observation returns the note that says how f violates its rule, as a suffix for its title. It returns "" if f is not
+// about a rule.
+func observation(f *sweep.Finding) string {
+	evidence := f.Shown().Evidence // An event, and then the notes about it.
+	if rule.SetOf(f.Example.Property) == 0 || len(evidence) < 2 {
+		return ""
+	}
+	return " " + sentence(evidence[1])
+}
+
+// sentence adds a period to text, and capitalizes it unless it begins with a path or another name.
+func sentence(text string) string {
+	word, _, _ := strings.Cut(text, " ")
+	if word != "" && !strings.ContainsFunc(word, func(c rune) bool { return c < 'a' || c > 'z' }) {
+		text = strings.ToUpper(text[:1]) + text[1:]
+	}
+	return strings.TrimSuffix(text, ".") + "."
 }
 
 // foundText returns a sentence that says how often a finding failed, and with which code.

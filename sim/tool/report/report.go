@@ -16,6 +16,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"ticketing/sim/tool/output"
@@ -24,7 +25,7 @@ import (
 
 // A Report describes one nightly run, and can be written in several formats. See [Read].
 type Report struct {
-	Failed string // why the report does not pass; empty if it does
+	Reasons []string // why the report does not pass, most severe first; empty if it does
 
 	Night    string          // ID of the nightly run; empty if it has none
 	Began    time.Time       // when its first sweep or step began; zero if nothing counts
@@ -76,7 +77,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		OtherNights []string        `json:"other_nights,omitempty"`
 		History     []Night         `json:"history,omitempty"`
 	}{
-		Failed: r.Failed, Night: r.Night, Began: r.Began, Findings: r.Findings, Steps: r.Steps,
+		Failed: strings.Join(r.Reasons, "; "), Night: r.Night, Began: r.Began, Findings: r.Findings, Steps: r.Steps,
 		OtherNights: r.OtherNights, History: r.History,
 	}
 

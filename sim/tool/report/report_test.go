@@ -5,6 +5,7 @@ import (
 	"encoding/xml"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,6 +17,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
 	"ticketing/sim/tool/sweep"
@@ -25,7 +27,7 @@ const hostile = "</summary>\n```\n<script>alert(1)</script> | [a](b) \x00\x1b[31
 
 // hostileReport returns a report whose texts contain markup and try to close every kind of block.
 func hostileReport(findings int) *Report {
-	r := &Report{Failed: hostile, Totals: []*Total{{Name: hostile, Shards: []*sweep.Result{{Dir: hostile}}}}}
+	r := &Report{Reasons: []string{hostile}, Totals: []*Total{{Name: hostile, Shards: []*sweep.Result{{Dir: hostile}}}}}
 	r.History = []Night{{Commits: []string{hostile}, Findings: []string{hostile}}}
 	for i := range findings {
 		r.Findings = append(r.Findings, sweep.Finding{
@@ -203,4 +205,55 @@ func TestFormatNumber(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, text, FormatNumber(n))
 	}
+}
+
+func TestTitlesDiffer(t *testing.T) {
+	finding := func(id, client, function string, evidence ...string) sweep.Finding {
+		property, _, _ := strings.Cut(id, ":")
+		return sweep.Finding{ID: id, Runs: 1, Example: sim.Result{
+			Spec: sim.Spec{Client: client}, Verdict: sim.Violation, Property: property, Function: function,
+			Evidence: evidence,
+		}}
+	}
+	r := &Report{Findings: []sweep.Finding{
+		finding("panic:a", "", "pkg.a", "index out of range"),
+		finding("panic:b", "", "pkg.b", "panic: nil map"),
+		finding("cancel:a", "", "", "an event", "it was sent"),
+		finding("cancel:b", "", "", "an event", "it stayed open"),
+		finding("cancel:c", "", "", "an event", "it stayed open"),
+		finding("overlap", "", ""),
+		finding("overlap", "full", ""),
+	}}
+	cancel, _ := property.Find("cancel")
+	want := []string{
+		"The client panicked in pkg.a: index out of range.",
+		"The client panicked in pkg.b: nil map.",
+		cancel.Title + " It was sent.",
+		cancel.Title + " It stayed open. (cancel:b)",
+		cancel.Title + " It stayed open. (cancel:c)",
+		"Two callers held the same lock at the same time. (client core)",
+		"Two callers held the same lock at the same time. (client full)",
+	}
+	require.Equal(t, want, r.titles())
+
+	var summary strings.Builder
+	require.NoError(t, r.WriteSummary(&summary))
+	for _, title := range want {
+		require.Contains(t, summary.String(), escapeMarkdown(title)+"</summary>")
+	}
+}
+
+func TestSentence(t *testing.T) {
+	require.Equal(t, "Step sweep failed.", sentence("step sweep failed"))
+	require.Equal(t, "out/shard-0: 1 seed failed.", sentence("out/shard-0: 1 seed failed"))
+}
+
+func TestOmittedFindingsSayWhetherTheyFail(t *testing.T) {
+	findings := slices.Repeat([]sweep.Finding{{ID: "old", Replay: sweep.Passes}}, textFindingsMax+5)
+	var text strings.Builder
+	WriteFindings(&text, findings, func(line string) string { return line + "\n" })
+	require.Contains(t, text.String(), "\n5 more replay files of earlier findings, now passing: ")
+
+	findings[0].Runs = 1
+	require.Equal(t, "1 more finding, and 2 replay files of earlier findings, now passing", restText(findings[:3]))
 }

@@ -31,11 +31,11 @@ func Describe(r *sim.Result) string {
 	return fmt.Sprintf("%s    in step %d, at %s s\n", text, r.Step, trace.Seconds(r.At))
 }
 
-// ShrunkText describes how a run of the given length and scenario was shrunk to r, as in "shrunk from 300 steps to 12".
-func ShrunkText(steps int64, scenario string, r *sim.Result) string {
-	text := fmt.Sprintf("shrunk from %s to %s", Plural(steps, "step"), FormatNumber(r.Step))
-	if r.Scenario != scenario {
-		text += fmt.Sprintf(", in the scenario %s instead of %s", r.Scenario, scenario)
+// ShrunkText describes how one run was shrunk to another, as in "shrunk from 300 steps to 12".
+func ShrunkText(from, to *sim.Result) string {
+	text := fmt.Sprintf("shrunk from %s to %s", Plural(from.Length(), "step"), FormatNumber(to.Length()))
+	if to.Scenario != from.Scenario {
+		text += fmt.Sprintf(", in the scenario %s instead of %s", to.Scenario, from.Scenario)
 	}
 	return text
 }
@@ -43,7 +43,7 @@ func ShrunkText(steps int64, scenario string, r *sim.Result) string {
 // fileNotes returns the lines that say how f's example was shrunk and saved, if there is anything to say.
 func fileNotes(f *sweep.Finding) (lines []string) {
 	if f.Shrunk {
-		lines = append(lines, ShrunkText(f.Example.Step, f.Example.Scenario, f.Recorded))
+		lines = append(lines, ShrunkText(&f.Example, f.Recorded))
 	}
 	if f.SeedOnly {
 		lines = append(lines, seedOnlyNote)
@@ -90,7 +90,7 @@ func WriteFindings(w io.Writer, findings []sweep.Finding, line func(string) stri
 
 		switch {
 		case i == textFindingsMax:
-			fmt.Fprintf(w, "%s: use --json to see them all\n", Plural(len(findings)-i, "more finding"))
+			fmt.Fprintf(w, "%s: use --json to see them all\n", restText(findings[i:]))
 			return
 		case i == 0 && f.Fails():
 			fmt.Fprintf(w, "%s%s%s\n", line(headline(&f)+":"), details(&f), cmp.Or(f.Command, noCommand))
@@ -99,6 +99,24 @@ func WriteFindings(w io.Writer, findings []sweep.Finding, line func(string) stri
 			fmt.Fprintf(w, "%s    %s\n", line(headline(&f)+": "+f.ID), cmp.Or(f.Command, fileText(&f), noCommand))
 		}
 	}
+}
+
+// restText counts the findings that a list leaves out, and says how many of them no longer fail.
+func restText(findings []sweep.Finding) string {
+	past := 0
+	for _, f := range findings {
+		if !f.Fails() && f.Replay != sweep.Unreadable {
+			past++
+		}
+	}
+	switch past {
+	case 0:
+		return Plural(len(findings), "more finding")
+	case len(findings):
+		return Plural(past, "more replay file") + " of earlier findings, now passing"
+	}
+	return fmt.Sprintf("%s, and %s of earlier findings, now passing",
+		Plural(len(findings)-past, "more finding"), Plural(past, "replay file"))
 }
 
 const noCommand = "no seed or replay file reproduces this by itself"

@@ -30,3 +30,4 @@ type phaseWatcher func(Phase)
 
 func (w phaseWatcher) Begin(p Phase, _ *Result) { w(p) }
 func (phaseWatcher) Update(*Result)             {}
+func (phaseWatcher) Shrunk(_, _ int)            {}

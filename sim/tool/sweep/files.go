@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -246,20 +247,36 @@ func (s *store) path(name string) string { return filepath.Join(s.result.Dir, na
 
 // shrink replaces the replay files that this sweep wrote with shrunk runs, working on up to the given number of
 // findings concurrently. Call it once the sweep has run all its seeds. If ctx is done, the remaining files stay as they
-// are.
-func (s *store) shrink(ctx context.Context, workers int) error {
+// are. For progress, see [Watcher.Shrunk].
+func (s *store) shrink(ctx context.Context, workers int, progress func(done, total int)) error {
 	if s == nil {
 		return nil
 	}
 	if err := s.save(); err != nil { // Shrinking can take minutes.
 		return err
 	}
-	var g errgroup.Group
-	g.SetLimit(max(1, workers))
+	var findings []*Finding
 	for i, f := range s.result.Findings {
 		if slices.Contains(s.result.Written, f.ReplayFile) {
-			g.Go(func() error { return limitInSeeds(s.saveShrunk(ctx, &s.result.Findings[i]), f.seeds()) })
+			findings = append(findings, &s.result.Findings[i])
 		}
+	}
+
+	var mu sync.Mutex
+	done := 0
+	progress(done, len(findings))
+	var g errgroup.Group
+	g.SetLimit(max(1, workers))
+	for _, f := range findings {
+		g.Go(func() error {
+			seeds := f.seeds()
+			err := s.saveShrunk(ctx, f)
+			mu.Lock()
+			defer mu.Unlock()
+			done++
+			progress(done, len(findings))
+			return limitInSeeds(err, seeds)
+		})
 	}
 	return g.Wait()
 }

@@ -284,7 +284,7 @@ func TestShrinkingNeverSavesAPass(t *testing.T) {
 	for n := int64(0); n == 0 || clientsLeft.Load() < 0; n++ {
 		require.NoError(t, os.WriteFile(found.ReplayFile, text, 0o666))
 		clientsLeft.Store(n)
-		require.NoError(t, s.shrink(t.Context(), 1))
+		require.NoError(t, s.shrink(t.Context(), 1, func(_, _ int) {}))
 		require.Equal(t, found.ID, load(t, found.ReplayFile).ID(), n)
 	}
 }
@@ -295,8 +295,10 @@ func saveResult(t *testing.T, res sim.Result) (f Finding, names []string) {
 	s := correct.begin(t, r)
 	r.addResult(&res)
 	require.NoError(t, s.checkpoint())
-	require.NoError(t, s.shrink(t.Context(), 1))
+	var progress []int
+	require.NoError(t, s.shrink(t.Context(), 1, func(done, total int) { progress = append(progress, total-done) }))
 	names, _ = filepath.Glob(filepath.Join(r.Dir, "*"+replayExt))
+	require.Equal(t, []int{len(names), 0}[:1+len(names)], progress)
 	return Findings(r)[0], names
 }
 

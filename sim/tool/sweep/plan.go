@@ -63,6 +63,8 @@ type Watcher interface {
 	Begin(Phase, *Result)
 	// Update is called after each batch of seeds, once its findings are saved.
 	Update(*Result)
+	// Shrunk is called with the number of findings shrunk so far, and the number to shrink, starting with none done.
+	Shrunk(done, total int)
 }
 
 // Run runs the sweep, and returns its Result even if it fails. If the directory's latest sweep is unfinished and has
@@ -102,7 +104,7 @@ func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
 		// that does not recur, pass.
 		r.Stopped = err
 		p.Watcher.Begin(Shrinking, r)
-		err = s.shrink(ctx, p.Workers)
+		err = s.shrink(ctx, p.Workers, p.Watcher.Shrunk)
 	}
 	if !isLimit(err) && ctx.Err() == nil {
 		r.Verdict = new(p.Judge(r))

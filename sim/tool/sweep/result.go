@@ -57,7 +57,7 @@ type Flags struct {
 // A Verdict is the conclusion of a finished sweep.
 type Verdict struct {
 	Status int    `json:"status"`           // the exit status of ticketsim; 0 means that the sweep passed
-	Reason string `json:"reason,omitempty"` // why it did not pass
+	Reason string `json:"reason,omitempty"` // why it did not pass, one line for each reason
 }
 
 // randomSeedsEnd bounds the seeds of a sweep with a random start, because JSON tools round larger numbers.

@@ -117,7 +117,7 @@ func TestReplacedDirectory(t *testing.T) {
 
 	require.ErrorContains(t, s.save(), "was removed or replaced")
 	require.ErrorContains(t, s.checkpoint(), "was removed or replaced")
-	require.ErrorContains(t, s.shrink(t.Context(), 1), "was removed or replaced")
+	require.ErrorContains(t, s.shrink(t.Context(), 1, func(_, _ int) {}), "was removed or replaced")
 }
 
 func TestSweepThatCannotStartReplacesAnEarlierVerdict(t *testing.T) {

@@ -178,6 +178,6 @@ func SetFailure(res *sim.Result, v sim.Verdict, propertyID string, evidence ...s
 	res.Verdict = v
 	res.Property = propertyID
 	res.Evidence = evidence
-	res.Symptom = ""
+	res.Symptom, res.Function = "", ""
 	res.Failure = nil
 }

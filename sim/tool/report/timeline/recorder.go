@@ -102,6 +102,9 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 		r.now, r.step = e.At, e.Step
 		from := r.history.Stamps()
 		r.history.Observe(e)
+		if e.Kind != trace.BytesInFlight { // It only settles the fate of messages, and is never printed.
+			r.timeline.traced++
+		}
 		if e.Step <= r.lastStep {
 			r.add(stamped{Event: e.Clone(), from: from, to: r.history.Stamps()})
 			r.limitLog(e)
@@ -144,7 +147,7 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		Spec:      res.Spec,
 		Verdict:   res.Verdict.String(),
 		Property:  res.Property,
-		Title:     violated.Title,
+		Title:     res.Title(),
 		Statement: violated.Statement,
 		Rules:     violated.Rules,
 		Step:      res.Step,

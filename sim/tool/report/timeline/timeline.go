@@ -49,7 +49,8 @@ type Timeline struct {
 	Evidence    []Evidence
 	Stacks      []Stacks // empty unless the caller adds them
 
-	keys []string // see trace.Header.Keys
+	keys   []string // see trace.Header.Keys
+	traced int      // number of events in the run's trace, including those that Events lacks
 }
 
 // Run identifies a run and gives its verdict.

@@ -16,7 +16,7 @@ const maxTextEvents = 200
 
 // Text returns the timeline as text, omitting minor events. It uses the same format as [Timeline.WriteText], but wraps
 // long lines. If there are more than 200 events, only those relevant to the failure are shown. The last few log lines
-// before the failure are interleaved with the events.
+// before the failure are interleaved with the events. If any event is omitted, a final line says so.
 func (t *Timeline) Text() string {
 	events := t.Select(func(e *Event) bool { return e.N > 0 })
 	isShort := len(events) <= maxTextEvents
@@ -29,6 +29,16 @@ func (t *Timeline) Text() string {
 		}
 		return trace.Wrap(e.Line(), len(heading)-len("event"))
 	})
+
+	shown := len(slices.DeleteFunc(events, func(e *Event) bool { return e.Kind == kindWant }))
+	switch omitted := t.traced - shown; {
+	case omitted <= 0:
+	case isShort && t.Run.Excerpt == nil:
+		fmt.Fprintf(&b, "minor events omitted: %d of %d; run --trace prints them all\n", omitted, t.traced)
+	default:
+		fmt.Fprintf(&b, "events omitted because the run is long: %d of %d; run --trace prints them all, and "+
+			"run --shrink finds a shorter run\n", omitted, t.traced)
+	}
 	return b.String()
 }
 
