@@ -51,7 +51,8 @@ func (c *Checker) Visualize(w io.Writer, h *model.History, r Result) error {
 
 	p := page{Result: r, Heading: "The history could not be checked."}
 	if len(r.Evidence) > 0 {
-		p.Reason, p.Contradiction, p.Support = r.Evidence[0], r.Evidence[1:1+len(r.Witness)], r.Evidence[1+len(r.Witness):]
+		end := 1 + len(r.Witness)
+		p.Reason, p.Contradiction, p.Support = r.Evidence[0], r.Evidence[1:end], r.Evidence[end:]
 	}
 	if i := slices.IndexFunc(Properties, func(p Property) bool { return p.ID == r.Property }); i >= 0 {
 		p.Heading = Properties[i].Title

@@ -15,8 +15,8 @@ import (
 	"ticketing/sim/simtest/seedtest"
 )
 
-// A buggyGuest is a coreAsGuest with a bug in its Step. Like a real guest, it has a log and stacks, and cannot attribute
-// its requests.
+// A buggyGuest is a coreAsGuest with a bug in its Step. Like a real guest, it has a log and stacks, and cannot
+// attribute its requests.
 type buggyGuest struct {
 	adapter.Client
 	step buggyStep

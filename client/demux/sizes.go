@@ -74,7 +74,8 @@ func (m *Machine) FindLeak() *Leak {
 		{"held.byID", h.byID.n, n.Held},
 	} {
 		if t.has != t.want {
-			return &Leak{Problem: fmt.Sprintf("%s counts %d entries, but the other tables imply %d", t.table, t.has, t.want)}
+			const format = "%s counts %d entries, but the other tables imply %d"
+			return &Leak{Problem: fmt.Sprintf(format, t.table, t.has, t.want)}
 		}
 	}
 

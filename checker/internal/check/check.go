@@ -65,7 +65,7 @@ func (v *View) CallText(call *facts.Call) string { return trace.OperationText(v.
 func Limit(name string, value trace.Time) string { return name + " (" + trace.Span(value) + ")" }
 
 // Lasted formats the running time since m, as in "for 30 ms". Use it to report that the client acted too late; see
-// [facts.Clock.HasPassed].
+// [facts.Clock.HasPassed]. If more time has passed on the client's clock, the text says how much.
 func (v *View) Lasted(m facts.Moment) string {
 	if v.Event.Kind == trace.RunEnded {
 		return "for the rest of the run"
@@ -73,7 +73,7 @@ func (v *View) Lasted(m facts.Moment) string {
 	running := v.Running - m.Running
 	text := "for " + trace.Span(running) + v.ClockText()
 	if delay := v.Highest - m.Reading - running; delay >= facts.Resolution {
-		text += " (not counting " + trace.Span(delay) + " by which the simulator delayed the client)"
+		text += " (not counting " + trace.Span(delay) + " of pauses, late timers and clock jumps)"
 	}
 	return text
 }

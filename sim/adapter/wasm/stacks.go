@@ -35,8 +35,8 @@ func (c *client) Stacks() []string {
 	return stackLines(m.stacks)
 }
 
-// stackLines condenses runtime.Stack output to at most stackLinesMax lines, plus a marker if it was truncated. It merges
-// goroutines with identical stacks and omits goroutines that are not running client code. The result is never nil.
+// stackLines condenses runtime.Stack output to at most stackLinesMax lines, plus a marker if it was truncated. It
+// merges goroutines with identical stacks and omits those that are not running client code. The result is never nil.
 func stackLines(dump string) []string {
 	var stacks []string
 	counts := map[string]int{}

@@ -78,8 +78,8 @@ func (r *Recorder) locate(res *sim.Result) []int {
 	return normalize(inputs)
 }
 
-// latestOf returns the number of the client's latest event about a request, or 0. For the request, which may be nil, see
-// [trace.Failure.Request].
+// latestOf returns the number of the client's latest event about a request, or 0. For the request, which may be nil,
+// see [trace.Failure.Request].
 func (r *Recorder) latestOf(request *trace.Event) int {
 	if request == nil {
 		return 0
@@ -96,8 +96,9 @@ func (r *Recorder) latestOf(request *trace.Event) int {
 	}
 
 	// The outcome of an acquire does not name its owner.
+	acquire := r.event(n).lifecycles.acquire
 	for later := r.index.count; later > n; later-- {
-		if e := r.event(later); e.raw.Kind == trace.OutcomeReached && e.lifecycles.acquire == r.event(n).lifecycles.acquire {
+		if e := r.event(later); e.raw.Kind == trace.OutcomeReached && e.lifecycles.acquire == acquire {
 			return later
 		}
 	}

@@ -337,7 +337,8 @@ func TestEvidenceOfLeakedSlot(t *testing.T) {
 			emit(&e)
 		}
 		f := &trace.Failure{Property: adapter.PropertySlotLeak, Request: request}
-		s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: f.Property, Failure: f, Evidence: []string{"leak"}})
+		res := sim.Result{Verdict: sim.Violation, Property: f.Property, Failure: f, Evidence: []string{"a leak"}}
+		s := r.Timeline(&res)
 		marked := ""
 		for _, e := range s.Select(func(e *Event) bool { return e.isEvidence }) {
 			marked += e.Kind
