@@ -59,7 +59,12 @@ func (v *View) IsRoutine() bool {
 }
 
 // CallText names a call in a report, as in "acquire by caller 2 of client 0".
-func (v *View) CallText(call *facts.Call) string { return trace.OperationText(v.Index, call.Op) }
+func (v *View) CallText(call *facts.Call) string {
+	if call.Invalid {
+		return trace.OperationText(v.Index, call.Op) + " (invalid on purpose)"
+	}
+	return trace.OperationText(v.Index, call.Op)
+}
 
 // Limit formats a time limit for a report, as in "WriteStall (2000 ms)".
 func Limit(name string, value trace.Time) string { return name + " (" + trace.Span(value) + ")" }

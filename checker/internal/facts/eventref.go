@@ -16,7 +16,7 @@ type EventRef struct {
 	Size  uint32
 
 	wait, lease            uint32
-	at, deadline           trace.Time
+	at, local, deadline    trace.Time
 	op                     trace.OpID
 	id, owner, offset      uint64
 	key, node, ownerClient int16
@@ -30,7 +30,7 @@ type EventRef struct {
 func RefTo(e *trace.Event) EventRef {
 	return EventRef{
 		Step: e.Step, Conn: e.Conn, Token: e.Token, Size: uint32(e.Size), Kind: e.Kind, Frame: e.Frame,
-		wait: e.Wait, lease: e.Lease, at: e.At, deadline: e.Deadline, op: e.Op,
+		wait: e.Wait, lease: e.Lease, at: e.At, local: e.Local, deadline: e.Deadline, op: e.Op,
 		id: e.ID, owner: e.Owner.N, offset: e.Offset, key: e.Key, node: e.Node, ownerClient: e.Owner.Client,
 		leaderCheck: e.LeaderCheck, failed: e.Failed,
 	}

@@ -64,7 +64,7 @@ var milestoneTexts = [...]string{
 func (c *Client) attemptOf(conn *Conn) attempt {
 	t := attempt{
 		conn: conn.ID, dialedAt: conn.Dial.at, downAt: trace.Never, dialResult: dialResult{node: conn.Node},
-		lasted:   c.Highest - conn.DialedAt.Reading,
+		lasted:   c.Highest - conn.Dial.local,
 		cutReply: conn.unparsed > 0 && !conn.SawFatal(), cutWrite: conn.MidFrame || conn.Writing || conn.short,
 	}
 	switch {
@@ -267,11 +267,11 @@ func (c *Client) DescribeClose(e *trace.Event) (lines []string, request *trace.E
 	if e.Kind != trace.ConnClosed || c.Conn == nil {
 		return nil, nil
 	}
-	line := "the connection was dialed " + c.Ago(c.Conn.DialedAt)
+	line := "the connection was dialed " + c.Ago(Moment{Reading: c.Conn.Dial.local})
 	if oldest := First(c.Requests, func(req *Request) bool { return req.Conn == e.Conn }); oldest != nil {
 		request = c.EventOf(&oldest.Frame)
 		line += fmt.Sprintf("; its oldest unanswered request, %q, was written %s, in step %d",
-			request.Label(), c.Ago(oldest.WrittenAt), request.Step)
+			request.Label(), c.Ago(Moment{Reading: oldest.Frame.local}), request.Step)
 	}
 	return []string{line}, request
 }
