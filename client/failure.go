@@ -72,6 +72,7 @@ var failures = [demux.NumReasons]failure{
 	},
 	demux.ReasonCancel: {
 		reason: ErrConnection,
+		level:  slog.LevelDebug,
 		text:   "a request was cancelled, which closed the connection to %",
 	},
 	demux.ReasonAuth: {

@@ -11,40 +11,69 @@ import (
 // An outage is what the log remembers about the time since a leader last served the client. It lets the log report
 // each problem once, however long the outage lasts. Every client starts in one, because it has yet to find the leader.
 type outage struct {
-	began  demux.Time          // when a call first had to wait; Never while the client has been idle
 	leader string              // the node that last served the client, or ""
 	logged map[failureKey]bool // the failures that were already logged
 	warned bool                // the outage itself was logged
+	clock  outageClock
 }
 
-func newOutage(leader string) *outage {
-	return &outage{began: demux.Never, leader: leader, logged: map[failureKey]bool{}}
+func newOutage(leader string) *outage { return &outage{leader: leader, logged: map[failureKey]bool{}} }
+
+// An outageClock measures for how long calls have been waiting for a connection to the leader.
+type outageClock struct {
+	age     time.Duration
+	at      demux.Time // when age was last advanced
+	started bool       // a call has had to wait
+	waiting bool       // a call is waiting now
+}
+
+// advance moves the clock to now, and records whether a call is waiting from now on.
+//
+// The client cannot tell whether the service works while no call is waiting, so such a gap counts only up to gapMax.
+// Frequent calls with short deadlines then add up to an outage, but two elections an hour apart do not.
+func (c *outageClock) advance(now demux.Time, waiting bool, gapMax time.Duration) {
+	switch passed := time.Duration(now - c.at); {
+	case c.waiting:
+		c.age += passed
+	case !waiting:
+		return // The gap goes on.
+	case c.started:
+		c.age += min(passed, gapMax)
+	}
+	c.at, c.started, c.waiting = now, true, waiting
+}
+
+// advanceOutage brings the outage's clock up to date, if there is an outage.
+func (l *loop) advanceOutage(now demux.Time) {
+	if l.outage != nil {
+		l.outage.clock.advance(now, len(l.calls) > 0 && !l.core.HandshakeDone(), l.opts.ConnectTimeout/4)
+	}
 }
 
 // logFailure logs that c has ended with c.failure, which is of the given kind.
 func (l *loop) logFailure(c *conn, kind failureKey) {
-	level := c.failure.level
-	if kind.why == demux.ReasonCancel { // The leader took the request, and it was the caller who gave up.
-		l.endOutage()
-	}
 	if l.outage == nil {
 		l.outage = newOutage(c.addr)
 	}
+	o := l.outage
+	isRepeat := o.logged[kind]
 
-	isRepeat := l.outage.logged[kind]
-	if kind.why != demux.ReasonCancel && kind.why != demux.ReasonShut {
-		l.outage.logged[kind] = true
-	}
+	level := c.failure.level
 	switch {
 	case isRepeat:
 		level = slog.LevelDebug
-	case c.addr == l.outage.leader && mayBeDown(kind.why): // A restart is an ordinary reason for a new leader.
+	case c.addr == o.leader && mayBeDown(kind.why): // A restart is an ordinary reason for a new leader.
 		level = slog.LevelInfo
 	}
 	l.log.Log(context.Background(), level, "connection ended", "addr", c.addr, "generation", c.gen,
 		"error", c.failure.text)
 
-	if isRepeat && kind.why != demux.ReasonMoved { // A redirect may well lead to a working leader.
+	if kind.why == demux.ReasonCancel || kind.why == demux.ReasonShut {
+		o.clock = outageClock{} // Callers that keep giving up on a held lock get no reply from a healthy service either.
+		return
+	}
+	o.logged[kind] = true
+	if isRepeat || kind.why != demux.ReasonMoved { // A first redirect usually leads to a working leader.
 		l.warnOfLongOutage()
 	}
 }
@@ -54,19 +83,17 @@ func mayBeDown(why demux.Reason) bool {
 	return why == demux.ReasonNone || why == demux.ReasonDial || why == demux.ReasonLost
 }
 
-// warnOfLongOutage logs a warning, once, if the outage began at least ConnectTimeout ago.
-//
-// It is called only when a failure repeats or a call gives up. The outage's age alone proves nothing, because the
-// client may have been idle for most of that time.
+// warnOfLongOutage logs a warning, once, if the outage has lasted for ConnectTimeout. It is called when a connection or
+// a call has just failed, which shows that the outage is not over.
 func (l *loop) warnOfLongOutage() {
+	l.advanceOutage(l.now())
 	o := l.outage
-	if o == nil || o.warned {
+	if o == nil || o.warned || o.clock.age < l.opts.ConnectTimeout {
 		return
 	}
-	age := time.Duration(l.now() - o.began)
-	if f := l.explain(); f != nil && age >= l.opts.ConnectTimeout {
+	if f := l.explain(); f != nil {
 		o.warned = true
-		l.log.Warn("leader unavailable", "for", age, "error", f.text)
+		l.log.Warn("leader unavailable", "error", f.text)
 	}
 }
 

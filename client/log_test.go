@@ -165,11 +165,11 @@ func TestNewLeaderIsNoWarning(t *testing.T) {
 			l.SetLeader(-1)
 			time.AfterFunc(3*time.Second, func() { l.SetLeader(2) })
 		},
-		"long before the next call": func(l *logged) {
+		"an hour after another election": func(l *logged) {
 			l.SetLeader(-1)
 			l.do(time.Second)
-			l.SetLeader(2)
 			time.Sleep(time.Hour)
+			time.AfterFunc(3*time.Second, func() { l.SetLeader(2) })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -187,6 +187,38 @@ func TestNewLeaderIsNoWarning(t *testing.T) {
 	}
 }
 
+func TestCancellationIsNoRecovery(t *testing.T) {
+	withLog(t, func(t *testing.T, l *logged) {
+		l.SetStall(0, clienttest.AfterHandshake)
+		for range 5 {
+			for range 10 {
+				require.Error(t, l.do(time.Hour))
+			}
+			ctx, cancel := context.WithCancel(background)
+			time.AfterFunc(2*time.Second, cancel)
+			l.client.Acquire(ctx, "key", minute)
+		}
+		log := l.take()
+		require.Equal(t, 1, strings.Count(log, "leader unavailable"), log)
+		require.NotContains(t, log, "leader available")
+	})
+}
+
+func TestEndlessRedirectsAreAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := clienttest.New(clienttest.Options{Nodes: 2})
+		t.Cleanup(s.Close)
+		o := s.ClientOptions()
+		o.Addrs = o.Addrs[1:] // without the leader
+		warnings := logWarnings(&o)
+		c := start(t, o)
+		go c.Acquire(background, "key", within(time.Hour))
+		time.Sleep(2 * defaults.ConnectTimeout)
+		require.NoError(t, c.Close(background))
+		require.Contains(t, warnings.String(), "leader unavailable")
+	})
+}
+
 // Callers that keep giving up on a held lock get no reply for a long time, although the service works.
 func TestImpatientCallersAreNoOutage(t *testing.T) {
 	withLog(t, func(t *testing.T, l *logged) {
@@ -199,6 +231,6 @@ func TestImpatientCallersAreNoOutage(t *testing.T) {
 			require.ErrorIs(t, err, client.ErrIndeterminate)
 			require.Error(t, l.do(time.Microsecond))
 		}
-		require.NotContains(t, l.take(), "leader")
+		require.Empty(t, l.take())
 	})
 }
