@@ -210,7 +210,7 @@ func (e *Event) clientSentence() string {
 		}
 		return client + " sets its timer to " + Seconds(e.Timer) + " s on its clock"
 	default: // GrantOrphaned
-		return fmt.Sprintf("%s decides to release token %s of lock %s on its own",
+		return fmt.Sprintf("%s decides to release token %s of lock %s on its own, as an orphan",
 			client, NumberText(e.Token), KeyText(e.Key))
 	}
 }

@@ -165,7 +165,8 @@ func (g *grant) releaseByDo(w *watch) client.Ending {
 
 	// Close may have ended the callback or the I/O loop already. Another release may also have ended the grant.
 	if w.result.Kind != demux.EffectComplete && g.closeCalled.IsZero() && g.releases == 1 {
-		g.fail("Do does not release the lock and wait for the result after its function ends")
+		g.fail("Do does not release the lock and wait for the result after its function ends",
+			fmt.Sprintf("Do ended with %v, and its context's error is %v", ending, g.doContext.Err()))
 		return g.releaseUnchecked() // The workload still needs the lock released, and no release has failed.
 	}
 	if !returned {
