@@ -13,6 +13,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/seedtest"
+	"ticketing/sim/spec"
 )
 
 // A buggyGuest is a coreAsGuest with a bug in its Step. Like a real guest, it has a log and stacks, and cannot
@@ -39,9 +40,9 @@ func evidenceOf(t *testing.T, property, faults string, step buggyStep) (evidence
 	a.New = func() adapter.Client { return buggyGuest{newClient(), step} }
 	r := sim.NewRunner(&a)
 	seedtest.Find(t, 200, "violates "+property, func(seed uint64) bool {
-		spec := sim.Spec{Scenario: "calm", Ops: 32, Keys: 1, Callers: 4}
-		require.NoError(t, spec.Set("faults", faults))
-		res, err := r.Run(seed, sim.Config{Spec: spec})
+		s := sim.Spec{Scenario: "calm", Ops: 32, Keys: 1, Callers: 4}
+		require.NoError(t, s.Set("faults", faults))
+		res, err := r.Run(seed, sim.Config{Spec: s})
 		require.NoError(t, err)
 		evidence = strings.Join(res.Evidence, "\n")
 		return res.Property == property
@@ -81,6 +82,34 @@ func TestCrashOnInvalidCallSaysSo(t *testing.T) {
 	require.Regexp(t, `^ValueError\nthe pending acquire by caller \d of client \d is invalid on purpose`,
 		evidenceOf(t, adapter.PropertyPanic, "caller.bad-argument=1,others=0", crashAtOnce))
 	require.Equal(t, "ValueError", evidenceOf(t, adapter.PropertyPanic, "others=0", crashAtOnce))
+}
+
+// A restlessClient wakes up every minute, and never finishes a call.
+type restlessClient struct {
+	adapter.Client
+	now trace.Time
+}
+
+func (c *restlessClient) Step(now trace.Time, _ *adapter.Input) ([]adapter.Effect, error) {
+	c.now = now
+	return nil, nil
+}
+
+func (c *restlessClient) Deadline() trace.Time { return c.now + 60*trace.Second }
+
+func TestQuiescenceNamesOpenCalls(t *testing.T) {
+	a := *guestAdapter()
+	newClient := a.New
+	a.New = func() adapter.Client { return &restlessClient{Client: newClient()} }
+	// The invariants would report the calls long before the run's end.
+	s := sim.Spec{Scenario: "calm", Ops: 32, Clients: 1, Callers: 6, Checks: spec.CheckLinearizability}
+	seedtest.Find(t, 200, "leaves every caller waiting", func(seed uint64) bool {
+		res, err := sim.NewRunner(&a).Run(seed, sim.Config{Spec: s})
+		require.NoError(t, err)
+		require.Equal(t, "quiescence", res.Property)
+		require.Regexp(t, `^these calls have not returned: the acquire by caller \d of client 0`, res.Evidence[1])
+		return strings.Contains(res.Evidence[1], "the acquire by caller 3 of client 0, 2 more")
+	})
 }
 
 func TestTitleOfPanic(t *testing.T) {
