@@ -53,7 +53,7 @@ func (m Moment) Add(span trace.Time) Moment {
 type Clock struct {
 	Step    int64      `state:"neutral: only its order matters"` // the number of the client's current step
 	Reading trace.Time `state:"unused: delays of a client"`      // the time on the client's clock
-	Highest trace.Time // the highest reading so far, which a client may use to keep its clock monotonic
+	Highest trace.Time // the highest reading that the client has seen, which it may use to keep its clock monotonic
 	Running trace.Time
 
 	offset trace.Time `state:"report"` // the reading minus the simulator's time, at the latest event
@@ -131,6 +131,17 @@ func (c *Client) advance(reading trace.Time) (slept trace.Time) {
 		c.delayedAt = c.Running
 	}
 	return slept
+}
+
+// recordJump records that the client's clock jumped. No time passes until the client's next step, because the client
+// cannot act on a reading that it never saw: after a jump forward and another back, none of its timers has fired.
+func (c *Client) recordJump(e *trace.Event) {
+	before := e.Local - e.Jump
+	if c.Step == 1 { // The client may have read its clock at startup, which produces no event.
+		c.advance(before)
+	}
+	c.recordTimeConnected(before)
+	c.Reading = e.Local
 }
 
 // sleptUntil returns the running time (see [Clock]) between now and the given clock reading. It excludes any time that
