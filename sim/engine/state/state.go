@@ -50,8 +50,11 @@ func (e *Encoder) Uint(values ...uint64) {
 	e.Dst = dst
 }
 
-// Bool packs up to eight values into one byte and appends it.
+// Bool packs up to eight values into one byte and appends it. It panics if there are more.
 func (e *Encoder) Bool(values ...bool) {
+	if len(values) > 8 {
+		panic("state: more than eight flags")
+	}
 	bits := byte(0)
 	for i, v := range values {
 		if v {
