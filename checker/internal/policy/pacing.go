@@ -1,8 +1,6 @@
 package policy
 
 import (
-	"cmp"
-
 	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/client/demux"
@@ -19,41 +17,27 @@ type pacing struct {
 	// These fields describe the pause after the latest connection, until the next dial.
 	since   facts.Moment
 	usual   pause
-	inClose pause          // applies instead once Close is called
-	failure failure        `state:"report"`
+	inClose trace.Time     // the longest pause once Close is called
+	backoff backoff        `state:"report"`
 	left    facts.EventRef `state:"report"` // the end of the connection
 }
 
 // A pause bounds the time between the end of a connection and the next dial.
 type pause struct{ least, most trace.Time }
 
-// end starts the pause after failure f. The delay is the backoff before jitter, or 0 if it is unknown.
-func (k *pacing) end(v View, f failure, delay trace.Time) {
-	*k = pacing{dialedAt: k.dialedAt, since: v.Now(), failure: f, left: facts.RefTo(v.Event)}
-	var b demux.Backoff
-	for i, other := range backoffsOf(v.Options) {
-		if f == unknown || f == failure(i) {
-			b = demux.Backoff{Base: max(b.Base, other.Base), Cap: max(b.Cap, other.Cap)}
-		}
-	}
-	k.usual, k.inClose = pause{most: cmp.Or(delay, b.Cap)}, pause{most: b.Base}
-	if f != unknown {
-		k.usual.least, k.inClose.least = shortest(v, cmp.Or(delay, b.Base)), shortest(v, b.Base)
-	}
-}
-
-// shortest returns the minimum duration of a backoff after jitter.
-func shortest(v View, backoff trace.Time) trace.Time {
+// end starts the pause after the current event's connection, given the bounds on its backoff before jitter.
+func (k *pacing) end(v View, kind backoff, bounds pause) {
 	if v.Jitter != 0 {
-		return backoff / 2
+		bounds.least /= 2
 	}
-	return backoff
+	k.since, k.left = v.Now(), facts.RefTo(v.Event)
+	k.backoff, k.usual, k.inClose = kind, bounds, backoffOf(v.Options, kind).Base
 }
 
 // current returns the pause that applies now.
 func (k *pacing) current(c *facts.Client) pause {
 	if c.Shutdown.Called {
-		return k.inClose
+		return pause{most: k.inClose}
 	}
 	return k.usual
 }
@@ -115,13 +99,12 @@ func (k *pacing) limitText(v View, verb string, limit trace.Time) string {
 	if v.Shutdown.Called {
 		when = "during Close"
 	}
-	return when + ", " + backoffNames[k.failure] + " " + verb + " a pause of " + trace.Span(limit)
+	return when + ", " + backoffNames[k.backoff] + " " + verb + " a pause of " + trace.Span(limit)
 }
 
 func (k *pacing) encode(e *facts.Encoder, o *demux.Options) {
 	e.Timer(k.dialedAt, o.DialSpacing)
 	e.Timer(k.due(e.Client, o), 0)
-	for _, span := range [...]trace.Time{k.usual.least, k.inClose.least, k.inClose.most} {
-		e.Timer(k.since, span)
-	}
+	e.Timer(k.since, k.usual.least)
+	e.Timer(k.since, k.inClose)
 }
