@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client/demux"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/seedtest"
@@ -78,29 +79,56 @@ func TestSweepVariesEveryOptionAndInput(t *testing.T) {
 	})
 }
 
-// The contract knows the core's timeouts only through its traits, so core.Traits must take every one into account.
+// A role says what a duration in demux.Options means for a call. See roleHelp.
+type role struct{ abandonsWork, delaysCalls bool }
+
+// roles holds the role of every duration other than the backoffs.
+var roles = map[string]role{
+	"Grace":          {abandonsWork: true, delaysCalls: true},
+	"ConnectTimeout": {abandonsWork: true, delaysCalls: true},
+	"DialTimeout":    {abandonsWork: true, delaysCalls: true},
+	"WriteStall":     {abandonsWork: true, delaysCalls: true},
+	"LaneTimeout":    {abandonsWork: true}, // No caller waits for an orphan's release.
+	"ReplyStall":     {delaysCalls: true},
+	"ReplyStallMax":  {delaysCalls: true},
+	"Heartbeat":      {delaysCalls: true},
+	"DialTimeoutMax": {delaysCalls: true},
+	"CloseGrace":     {delaysCalls: true},
+	"DialSpacing":    {delaysCalls: true},
+}
+
+const roleHelp = `Say in the table "roles" in sim/options_test.go whether %s is a timeout, and make Traits in
+sim/adapter/core/core.go agree:
+  - abandonsWork: it is a timeout. When it passes, the core fails a call, drops an orphan, or closes a connection
+    that a request needs. Include it in ShortestTimeout, unless it is zero. Leave it out if it only extends another
+    timeout or affects only an idle connection.
+  - delaysCalls: a call may have to wait this long. Include it in LongestTimeout.
+If it does neither, give it the role {} and leave Traits alone. The contract excuses failures after ShortestTimeout
+and waits up to LongestTimeout, so a missing duration causes false alarms, and a needless one hides bugs.`
+
+// The contract knows the core's timeouts only through its traits, so core.Traits must agree with each duration's role.
 func TestTraitsCoverEveryTimeout(t *testing.T) {
 	const short, long = time.Millisecond, time.Hour
-	traitsWith := func(name string, d time.Duration) (shortest, longest time.Duration) {
+	traitsWith := func(name string, d time.Duration) trace.Traits {
 		var o demux.Options
 		*durations(reflect.ValueOf(&o).Elem())[name] = d
-		traits := core.Traits(&o)
-		return traits.ShortestTimeout, traits.LongestTimeout
+		return core.Traits(&o)
 	}
 
 	require.Positive(t, core.Traits(new(demux.Options)).ShortestTimeout,
 		"ShortestTimeout in sim/adapter/core/core.go must leave out an option that is zero")
 
-	// These options only delay the core or extend another timeout. None makes it abandon work on its own.
-	delays := []string{"ReplyStall", "ReplyStallMax", "Heartbeat", "DialTimeoutMax", "CloseGrace", "DialSpacing"}
 	for name := range durations(reflect.ValueOf(new(demux.Options)).Elem()) {
-		isBackoff := strings.HasPrefix(name, "Backoff.")
-		if shortest, _ := traitsWith(name, short); !isBackoff && !slices.Contains(delays, name) {
-			require.LessOrEqual(t, shortest, short, "ShortestTimeout in sim/adapter/core/core.go ignores %s", name)
+		want, isListed := roles[name]
+		if strings.HasPrefix(name, "Backoff.") { // A backoff's Base is at most its Cap.
+			want, isListed = role{delaysCalls: strings.HasSuffix(name, ".Cap")}, true
 		}
-		// No caller waits for an orphan's release, and a backoff's Base is at most its Cap.
-		if _, longest := traitsWith(name, long); name != "LaneTimeout" && !strings.HasSuffix(name, ".Base") {
-			require.GreaterOrEqual(t, longest, long, "LongestTimeout in sim/adapter/core/core.go ignores %s", name)
+		require.Truef(t, isListed, roleHelp, name)
+
+		declared := role{
+			abandonsWork: traitsWith(name, short).ShortestTimeout <= short,
+			delaysCalls:  traitsWith(name, long).LongestTimeout >= long,
 		}
+		require.Equalf(t, want, declared, roleHelp, name)
 	}
 }
