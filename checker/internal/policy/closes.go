@@ -73,13 +73,25 @@ type closing struct {
 	reason reason
 }
 
-// reasonFor returns why the current event's connection goes down, or the zero reason if the trace does not show that.
-func (k *closing) reasonFor(v View) reason {
+// knownReason returns why the current event's connection goes down, or the zero reason if the trace leaves a doubt.
+func (k *Checks) knownReason(v View) reason {
+	// The core may handle a timer before an input or Close, and may give up an unused connection before its timeout.
 	racesWithTimer := mayMissInput(v) || v.Shutdown.CalledAt.Step == v.Step
-	if k.conn != v.Conn.ID || v.Conn.Tainted || hasStopped(v) || racesWithTimer {
+	isUnused := k.closing.reason.timeout && !isInUse(v, &k.lane)
+	if v.Conn.Tainted || hasStopped(v) || racesWithTimer || isUnused {
 		return reason{}
 	}
-	return k.reason
+	return k.closing.reason
+}
+
+// isInUse reports whether a call, a request or an orphan certainly needs the current event's connection.
+func isInUse(v View, l *lane) bool {
+	return userOf(v) != nil || requestToDrain(v) != nil || l.due(v) != nil
+}
+
+// userOf returns a call that needs the current event's connection, or nil.
+func userOf(v View) *facts.Call {
+	return v.FirstCall(func(c *facts.Call) bool { return c.NeedsRequest() && !mayEnd(v, c) || c.WaitsOn(v.Conn.ID) })
 }
 
 // checkClose verifies that the core either has a reason to close its connection or no longer needs it.
@@ -88,16 +100,11 @@ func checkClose(v View, k *Checks) {
 	if !mustRead(v, conn) || k.closing.conn == conn.ID {
 		return
 	}
-	if v.Shutdown.Called {
-		checkDrained(v, &k.lane)
-		return
-	}
 
-	user := v.FirstCall(func(call *facts.Call) bool {
-		return call.NeedsRequest() && !mayEnd(v, call) || call.WaitsOn(conn.ID)
-	})
-	switch {
-	case user == nil && requestToDrain(v) == nil && k.lane.due(v) == nil:
+	switch user := userOf(v); {
+	case v.Shutdown.Called:
+		checkDrained(v, &k.lane)
+	case !isInUse(v, &k.lane):
 	case v.Input.Conn == conn.ID:
 		v.Fail(rule.Causes, v.Input.EventRef, "%v does not justify closing the connection, and %s",
 			v.Input.EventRef, healthText(v, conn, k))
