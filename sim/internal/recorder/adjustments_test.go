@@ -104,6 +104,11 @@ func TestAdjustments(t *testing.T) {
 			held + "write R release write N not-found": checker.NotFoundWhileHeld,
 			"acquire A write granted R rival":          checker.Overlap,
 		},
+		"a reply that may answer the client's own release": {
+			held + "release not-sent write rival release write R released":   passes,
+			held + "release not-sent write R rival release write R released": checker.DoubleRelease,
+			held + "write rival release write R released":                    checker.Overlap,
+		},
 		"the lease": {
 			"acquire A granted-1s ... rival": passes,
 			"acquire A granted-1s rival":     checker.Overlap,
