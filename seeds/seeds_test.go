@@ -20,7 +20,7 @@ import (
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // clients caches the open clients. The core runs in a worker process, because a bug may make it crash or hang.
@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 	if !long.On() {
 		client.ShrinkSteps = 500_000 // Limit the fuzzing that follows a passing file.
 	}
-	clients[sim.Spec{}] = sweep.Debuggable(sweep.Isolate(&client))
+	clients[sim.Spec{}] = session.Debuggable(session.Isolate(&client))
 	os.Exit(m.Run())
 }
 
@@ -83,13 +83,13 @@ func requirePass(t *testing.T, name string, file *replay.File) {
 }
 
 // regression runs a file as a regression test and also returns the reason if it fails.
-func regression(name string, file *replay.File, client *adapter.Adapter) (r sweep.Replayed, problem string) {
-	s := sweep.NewSession(client)
+func regression(name string, file *replay.File, client *adapter.Adapter) (r session.Replayed, problem string) {
+	s := session.New(client)
 	defer s.Close()
 	r, err := s.Replay(file, false)
 	if err != nil {
 		problem = err.Error()
-	} else if r.State == sweep.Unreadable {
+	} else if r.State == session.Unreadable {
 		problem = r.Why
 	} else if r.Fails() {
 		problem = fmt.Sprintf("%s %s; a run fails with %s\n", name, r.State, r.Result.ID()) +

@@ -7,7 +7,7 @@ import (
 
 	"ticketing/sim/tool/bench"
 	"ticketing/sim/tool/report"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 type benchCmd struct {
@@ -36,7 +36,7 @@ func (c *benchCmd) Run(t *tool) error {
 	}
 
 	p := t.begin(work{unit: "runs"})
-	client = sweep.Debuggable(client)
+	client = session.Debuggable(client)
 	rows, err := bench.Run(t.ctx, bench.Options{Adapter: client, Workers: c.Jobs.workers(), Progress: p.track})
 	p.end()
 	if err != nil {
@@ -79,14 +79,14 @@ func printBrokenRules(t *tool, rows []bench.Row) {
 
 // benchError attaches the appropriate exit status to an error from [bench.Run].
 func benchError(err error) error {
-	if errors.Is(err, sweep.ErrWorker) {
+	if errors.Is(err, session.ErrWorker) {
 		return exitWith(statusInternal, "%v", err)
 	}
 	failed, ok := errors.AsType[*bench.RunError](err)
 	if !ok {
 		return err
 	}
-	if err := sweep.Untestable(&failed.Result); err != nil {
+	if err := session.Untestable(&failed.Result); err != nil {
 		return err
 	}
 	return verdictError(failed.Result.Verdict, fmt.Sprintf("%v; see: %s", err, report.ResultCommand(&failed.Result)))

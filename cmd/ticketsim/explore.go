@@ -22,7 +22,7 @@ import (
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 type exploreCmd struct {
@@ -60,8 +60,8 @@ func (c *exploreCmd) Run(t *tool) error {
 		return err
 	}
 
-	session := sweep.NewSession(sweep.Debuggable(t.core))
-	defer session.Close()
+	s := session.New(session.Debuggable(t.core))
+	defer s.Close()
 	total := explorationTotal{Scopes: len(scopes), Skipped: len(explore.Scopes()) - len(scopes)}
 	for _, scope := range scopes {
 		if t.ctx.Err() != nil {
@@ -71,11 +71,11 @@ func (c *exploreCmd) Run(t *tool) error {
 		if pageErr := removePage(c.runFlags(scope).HTML); pageErr != nil {
 			return errors.Join(err, pageErr)
 		}
-		x, searchErr := c.search(t, session, given)
+		x, searchErr := c.search(t, s, given)
 		if searchErr != nil {
 			return errors.Join(err, searchErr)
 		}
-		err = errors.Join(err, c.conclude(t, session, x))
+		err = errors.Join(err, c.conclude(t, s, x))
 		c.print(t, x)
 		total.add(x)
 	}
@@ -191,7 +191,7 @@ func (c *exploreCmd) prepareOutputs(t *tool, scopes []string) error {
 }
 
 // search model-checks one scope.
-func (c *exploreCmd) search(t *tool, session *sweep.Session, scope sim.Spec) (*exploration, error) {
+func (c *exploreCmd) search(t *tool, s *session.Session, scope sim.Spec) (*exploration, error) {
 	size, err := explore.SizeOf(scope)
 	if err != nil {
 		return nil, err
@@ -200,7 +200,7 @@ func (c *exploreCmd) search(t *tool, session *sweep.Session, scope sim.Spec) (*e
 	start := time.Now()
 	progress := t.begin(work{unit: "states of " + scope.Scenario})
 	defer progress.end()
-	result, err := session.Explore(scope, explore.Options{
+	result, err := s.Explore(scope, explore.Options{
 		Workers:   c.Jobs.workers(),
 		StatesMax: c.MaxStates,
 		DepthMax:  c.MaxDepth,
@@ -233,7 +233,7 @@ func (c *exploreCmd) search(t *tool, session *sweep.Session, scope sim.Spec) (*e
 }
 
 // conclude adds the counterexample, if any, to x, and returns the error that sets the exit status.
-func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) error {
+func (c *exploreCmd) conclude(t *tool, s *session.Session, x *exploration) error {
 	v := x.Violation
 	switch {
 	case x.Complete:
@@ -242,7 +242,7 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 		return exitWith(statusUnknown, "%s: %s", x.Scope, x.whyUnknown())
 	}
 
-	run, err := v.Replay(session, x.spec)
+	run, err := v.Replay(s, x.spec)
 	if host.Reached(err) {
 		return errors.Join(x.failure(), err)
 	}
@@ -250,7 +250,7 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 	if err == nil && v.Verdict != sim.InternalError {
 		t.announcer().Found(res.ID(), "scope "+x.Scope, c.command(x.Scope))
 		v.Property = res.Property // The replay may be more specific, for example by detecting a bad copy of the core.
-		return errors.Join(x.failure(), c.explain(t, session, run, x))
+		return errors.Join(x.failure(), c.explain(t, s, run, x))
 	}
 
 	failure := x.failure()
@@ -268,23 +268,23 @@ func (c *exploreCmd) conclude(t *tool, session *sweep.Session, x *exploration) e
 }
 
 // explain shrinks, saves and describes a counterexample, just as "ticketsim run" does for a failing seed.
-func (c *exploreCmd) explain(t *tool, session *sweep.Session, found replay.Recording, x *exploration) error {
-	r := &runReport{File: "counterexample", Build: session.Build(), Command: c.command(x.Scope)}
-	r.Replayed = sweep.Replayed{State: sweep.StillFails, Recording: found}
+func (c *exploreCmd) explain(t *tool, s *session.Session, found replay.Recording, x *exploration) error {
+	r := &runReport{File: "counterexample", Build: s.Build(), Command: c.command(x.Scope)}
+	r.Replayed = session.Replayed{State: session.StillFails, Recording: found}
 	run := c.runFlags(x.Scope)
-	err := t.shrink(session, r)
+	err := t.shrink(s, r)
 	if !host.Reached(err) { // Some failures, like crashes, cannot be shrunk, and are shown in full.
-		_, err = run.show(t, session, r)
+		_, err = run.show(t, s, r)
 	}
 	if err != nil {
 		return err
 	}
 
 	if run.Record != "" {
-		err = r.record(session, run.Record, c.replacesRecord(x.Scope))
+		err = r.record(s, run.Record, c.replacesRecord(x.Scope))
 	}
 	var text strings.Builder
-	err = errors.Join(err, run.writePage(session, r), r.printDetails(&text))
+	err = errors.Join(err, run.writePage(s, r), r.printDetails(&text))
 	x.Counterexample, x.Command = text.String(), r.Command
 	return err
 }

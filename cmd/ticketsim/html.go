@@ -5,11 +5,11 @@ import (
 
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/report"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // writePage implements --html. It draws the run that r describes.
-func (c *runCmd) writePage(s *sweep.Session, r *runReport) error {
+func (c *runCmd) writePage(s *session.Session, r *runReport) error {
 	if c.HTML == "" {
 		return nil
 	}

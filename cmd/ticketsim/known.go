@@ -5,7 +5,7 @@ import (
 	"os"
 
 	"ticketing/sim/spec"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 const knownFlagHelp = "Accept the known violations listed in FILE, one ID=N% per line, where N% is the expected " +
@@ -18,7 +18,7 @@ func loadKnown(args []string) (all spec.Known, err error) {
 	for _, arg := range args {
 		list, err := spec.ParseKnown(arg)
 		if _, statErr := os.Stat(arg); statErr == nil || err == nil && list == "" {
-			list, err = sweep.LoadKnown(arg)
+			list, err = session.LoadKnown(arg)
 		} else if err != nil {
 			err = fmt.Errorf("%v; as a list of IDs: %w", statErr, err)
 		}

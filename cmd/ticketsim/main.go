@@ -36,7 +36,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/tool/report"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 const description = `Tests the Ticketing client by deterministic simulation and model checking, and checks lock
@@ -80,13 +80,13 @@ type tool struct {
 func main() { os.Exit(int(newTool(core.Default).run(os.Args[1:]))) }
 
 func newTool(client *adapter.Adapter) *tool {
-	isolated := sweep.Isolate(client) // does not return in a worker process
+	isolated := session.Isolate(client) // does not return in a worker process
 	report.Program = invocation()
 	ctx := untilSignal()
 	stderr := newTerminal(signals.Output(ctx, os.Stderr, io.Discard))
 	onScreen := term.IsTerminal(int(os.Stdout.Fd()))
 	stdout := signals.Output(ctx, reserveStdout(), stderr.stderr)
-	if sweep.Debugged() {
+	if session.Debugged() {
 		fmt.Fprintln(stderr, "ticketsim: a debugger is attached, so fatal errors and hangs in the core are not caught")
 	}
 	return &tool{

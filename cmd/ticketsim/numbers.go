@@ -7,12 +7,12 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/alecthomas/kong"
+	"ticketing/sim/spec"
 
-	"ticketing/sim/tool/sweep"
+	"github.com/alecthomas/kong"
 )
 
-// numberMappers let integer flags accept any format supported by sweep.ParseNumber, such as 10,000 or 1e6.
+// numberMappers let integer flags accept any format supported by spec.ParseNumber, such as 10,000 or 1e6.
 var numberMappers = []kong.Option{
 	kong.KindMapper(reflect.Int, kong.MapperFunc(decodeNumber)),
 	kong.KindMapper(reflect.Int64, kong.MapperFunc(decodeNumber)),
@@ -27,7 +27,7 @@ func decodeNumber(ctx *kong.DecodeContext, target reflect.Value) error {
 	}
 
 	digits, negative := strings.CutPrefix(text, "-")
-	n, err := sweep.ParseNumber(digits)
+	n, err := spec.ParseNumber(digits)
 	switch {
 	case err != nil:
 		return err

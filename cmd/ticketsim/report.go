@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -41,18 +42,18 @@ func (c *reportCmd) Run(t *tool) error {
 		return errors.Join(err, removeErr)
 	}
 
-	var session *sweep.Session
+	var s *session.Session
 	if i := slices.IndexFunc(r.Findings, c.canRun); i >= 0 {
 		// If the session cannot be opened, write the report anyway, without the per-finding pages.
-		if session, err = t.session(r.Findings[i].Example.Spec, c.named()); err == nil {
-			defer session.Close()
+		if s, err = t.session(r.Findings[i].Example.Spec, c.named()); err == nil {
+			defer s.Close()
 		}
 	}
 
 	err = errors.Join(err, checkReport(r, found.empty), context.Cause(t.ctx))
 	_, r.Reasons = explainStatus(err)
 	c.print(t, r)
-	return errors.Join(err, removeErr, c.write(t, r, session))
+	return errors.Join(err, removeErr, c.write(t, r, s))
 }
 
 // print writes the report to stdout.
@@ -199,15 +200,15 @@ func findResults(roots []string) (found foundResults, err error) {
 
 // write saves the report in all formats. The session, if not nil, draws the findings. If that fails, the report is
 // still saved.
-func (c *reportCmd) write(t *tool, r *report.Report, session *sweep.Session) (drawErr error) {
+func (c *reportCmd) write(t *tool, r *report.Report, s *session.Session) (drawErr error) {
 	p := t.begin(work{activity: "writing the report"})
 	defer p.end()
 
 	if err := os.MkdirAll(c.Out, 0o777); err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
-	if session != nil {
-		drawErr = r.DrawFindings(session)
+	if s != nil {
+		drawErr = r.DrawFindings(s)
 	}
 	if err := r.Save(c.Out); err != nil {
 		return fmt.Errorf("cannot write the report: %w; choose another directory with --out", err)

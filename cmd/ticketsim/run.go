@@ -22,7 +22,7 @@ import (
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/report/timeline"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 type runCmd struct {
@@ -132,7 +132,7 @@ func seedOnlyText(f *replay.File) string {
 }
 
 // examine repeats the run in r if it comes from a seed, applies --shrink, and collects the events to display.
-func (c *runCmd) examine(t *tool, s *sweep.Session, r *runReport) error {
+func (c *runCmd) examine(t *tool, s *session.Session, r *runReport) error {
 	if r.File == "" {
 		if err := c.runAgain(t, s, r); err != nil {
 			return err
@@ -160,7 +160,7 @@ func (c *runCmd) examine(t *tool, s *sweep.Session, r *runReport) error {
 
 // runAgain simulates the seed in r a second time, and compares the two runs. The first run told us how long the run is
 // and where it fails, so the second can also record the draws or collect the events.
-func (c *runCmd) runAgain(t *tool, s *sweep.Session, r *runReport) (err error) {
+func (c *runCmd) runAgain(t *tool, s *session.Session, r *runReport) (err error) {
 	first := r.Result
 	isCutOff := first.Property == property.AdapterError // A recording would be incomplete.
 	needsDraws := c.Record != "" || c.Shrink
@@ -208,7 +208,7 @@ func (c *runCmd) shrinkFlag() string {
 }
 
 // mustShow reports whether the output needs the events or the debug prints of the run in r.
-func (c *runCmd) mustShow(s *sweep.Session, r *runReport) bool {
+func (c *runCmd) mustShow(s *session.Session, r *runReport) bool {
 	isRequested := c.Trace || c.Stacks || c.JSON || c.History != "" || c.Record != ""
 	return isRequested || r.File != "" || r.Result.Verdict != sim.Pass || s.HidesRuns()
 }
@@ -225,7 +225,7 @@ func (c *runCmd) writeHistory(h *model.History) error {
 }
 
 // shrink replaces the run in r with a shorter one, and displays its progress. After an error, r is unchanged.
-func (t *tool) shrink(s *sweep.Session, r *runReport) error {
+func (t *tool) shrink(s *session.Session, r *runReport) error {
 	p := t.begin(work{unit: "shrink steps", atMost: true})
 	defer p.end()
 	s.Progress = p.track
@@ -240,12 +240,12 @@ func (t *tool) shrink(s *sweep.Session, r *runReport) error {
 
 // decide runs the target seed or replay file and stores the outcome in r. It returns the session it used, which the
 // caller must close.
-func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
+func (c *runCmd) decide(t *tool, r *runReport) (*session.Session, error) {
 	known, err := loadKnown(c.Known)
 	if err != nil {
 		return nil, err
 	}
-	if seed, err := sweep.ParseNumber(c.Target); err == nil {
+	if seed, err := spec.ParseNumber(c.Target); err == nil {
 		return c.decideSeed(t, seed, known, r)
 	}
 	if !reflect.ValueOf(c.simulationFlags).IsZero() {
@@ -275,7 +275,7 @@ func (c *runCmd) decide(t *tool, r *runReport) (*sweep.Session, error) {
 }
 
 // replay runs file, which was loaded from r.File, and stores the outcome and the reproduction command in r.
-func (c *runCmd) replay(s *sweep.Session, file *replay.File, known spec.Known, r *runReport) error {
+func (c *runCmd) replay(s *session.Session, file *replay.File, known spec.Known, r *runReport) error {
 	var flags []string
 	for _, arg := range c.Known {
 		flags = append(flags, "--known", arg)
@@ -287,7 +287,7 @@ func (c *runCmd) replay(s *sweep.Session, file *replay.File, known spec.Known, r
 		return err
 	}
 	r.Replayed = replayed
-	if r.State == sweep.Unreadable {
+	if r.State == session.Unreadable {
 		return errors.New(r.Why)
 	}
 	return nil
@@ -307,7 +307,7 @@ func (c *runCmd) load(t *tool, name string) (*replay.File, error) {
 	return file, nil
 }
 
-func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known, r *runReport) (*sweep.Session, error) {
+func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known, r *runReport) (*session.Session, error) {
 	if c.Bisect {
 		return nil, errors.New("--bisect: a seed is valid for one version of the code; use a replay file from --record")
 	}
@@ -329,7 +329,7 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known, r *runReport
 	res, err := s.Run(seed, sim.Config{Spec: spec, FailFast: true, Repeat: c.Repeat, Start: func(h *trace.Header) {
 		r.timeline.Run.Parameters = h.Parameters
 	}})
-	if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
+	if err = cmp.Or(err, session.Untestable(&res)); err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -340,7 +340,7 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known, r *runReport
 // show replays the run that will appear in the report and collects the events to display. Although a command may run
 // many simulations, only this replay shows debug output and stops at breakpoints. It returns the replay, which can
 // differ from the run in r if the client is nondeterministic.
-func (c *runCmd) show(t *tool, s *sweep.Session, r *runReport) (replay.Recording, error) {
+func (c *runCmd) show(t *tool, s *session.Session, r *runReport) (replay.Recording, error) {
 	file := r.Replayed.File
 	// Honor --repeat, because a print or breakpoint may be in code that only repetitions reach, such as CopyFrom.
 	config := sim.Config{Repeat: c.Repeat && s.HidesRuns()}
@@ -379,10 +379,10 @@ func (c *runCmd) show(t *tool, s *sweep.Session, r *runReport) (replay.Recording
 }
 
 // streamTrace replays file and passes every event and debug print to show.
-func streamTrace(s *sweep.Session, file *replay.File, show func(timeline.Event)) error {
+func streamTrace(s *session.Session, file *replay.File, show func(timeline.Event)) error {
 	onEvent := func(e *trace.Event) { show(timeline.Detail(e)) }
 	runner := s.Showing(func(line trace.LogLine) { onEvent(line.Event()) })
-	if sweep.Debugged() { // Avoid hitting the same breakpoints and printing the same output twice.
+	if session.Debugged() { // Avoid hitting the same breakpoints and printing the same output twice.
 		runner = s
 	}
 	_, err := file.Replay(runner, sim.Config{Event: onEvent}) // The outcome is already known.

@@ -9,7 +9,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/report"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // runDirectory replays every replay file under the target directory and prints one line for each.
@@ -34,16 +34,16 @@ func (c *runCmd) runDirectory(t *tool) error {
 
 	var failed error
 	others := 0
-	states := map[sweep.ReplayState]int{}
+	states := map[session.ReplayState]int{}
 	p := t.begin(work{unit: "replay files"})
 	defer p.end()
 	for i, file := range files {
 		if t.ctx.Err() != nil {
 			break
 		}
-		p.update(uint64(i), uint64(len(files)), fmt.Sprintf("%d still fail", states[sweep.StillFails]))
+		p.update(uint64(i), uint64(len(files)), fmt.Sprintf("%d still fail", states[session.StillFails]))
 
-		r := runReport{File: file, Replayed: sweep.Replayed{State: sweep.Unreadable}}
+		r := runReport{File: file, Replayed: session.Replayed{State: session.Unreadable}}
 		err := c.replayFile(t, known, &r)
 		if isHostLimit(err) {
 			if r.Command != "" { // Otherwise the client did not even start.
@@ -51,7 +51,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 			}
 			return errors.Join(failed, err)
 		}
-		if r.State == sweep.Unreadable {
+		if r.State == session.Unreadable {
 			r.Why = err.Error()
 		}
 
@@ -73,8 +73,8 @@ func (c *runCmd) runDirectory(t *tool) error {
 	}
 
 	summary := fmt.Sprintf("%s: %d still fail, %d fail differently, %d pass, %d no longer reproduce, %d unreadable",
-		report.Plural(len(files), "replay file"), states[sweep.StillFails], states[sweep.FailsDifferently],
-		states[sweep.Passes], states[sweep.NotReproduced], states[sweep.Unreadable])
+		report.Plural(len(files), "replay file"), states[session.StillFails], states[session.FailsDifferently],
+		states[session.Passes], states[session.NotReproduced], states[session.Unreadable])
 	if others > 0 {
 		summary += "; " + report.Plural(others, "other failure") + " found along the way"
 	}

@@ -18,13 +18,13 @@ import (
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/report/timeline"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // A runReport is the result of "ticketsim run" for one seed or replay file.
 type runReport struct {
 	File string `json:"file,omitempty"` // name of the replay file; empty for a seed
-	sweep.Replayed
+	session.Replayed
 	Build   sim.Hash `json:"build,omitempty"` // build that produced this result
 	Command string   `json:"command"`         // command line that reproduces the run
 
@@ -41,9 +41,9 @@ type runReport struct {
 
 // setSeedRun makes r report the given run of a seed, which has not been shown yet.
 func (r *runReport) setSeedRun(run replay.Recording) {
-	r.Replayed = sweep.Replayed{State: sweep.Passes, Recording: run}
+	r.Replayed = session.Replayed{State: session.Passes, Recording: run}
 	if run.Result.Fails() {
-		r.State = sweep.StillFails
+		r.State = session.StillFails
 	}
 	r.Command = report.ResultCommand(&run.Result)
 	r.isShown = false
@@ -56,14 +56,14 @@ func (r *runReport) setShownRun(again replay.Recording) {
 		r.Recording = again
 	}
 	if again.Result.Fails() && !r.Fails() {
-		r.State = sweep.FailsDifferently
+		r.State = session.FailsDifferently
 	}
 	r.isShown = true
 }
 
 // replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
-func replayError(r *sweep.Replayed) error {
-	err := sweep.Untestable(&r.Result)
+func replayError(r *session.Replayed) error {
+	err := session.Untestable(&r.Result)
 	if err == nil && r.State.Fails() {
 		err = verdictError(r.Result.Verdict, fmt.Sprintf("%v of %s", r.Result.Verdict, r.Result.Property))
 	}
@@ -86,16 +86,16 @@ func bisectError(r *runReport, err error) error {
 	switch {
 	case s == statusPassed && slices.ContainsFunc(r.Others, violatesSameProperty):
 		return exitWith(statusSkip, "fuzzed runs violate %s, but none fails with %s", r.loaded.Property, r.loaded.ID())
-	case s == statusPassed && r.State == sweep.NotReproduced && r.loaded.Seeded:
+	case s == statusPassed && r.State == session.NotReproduced && r.loaded.Seeded:
 		return exitWith(statusSkip, "%s", r.Why)
-	case s == statusPassed, s == statusInterrupt, s == statusTerminated, r.State == sweep.StillFails:
+	case s == statusPassed, s == statusInterrupt, s == statusTerminated, r.State == session.StillFails:
 		return err
 	}
 	return exitWith(statusSkip, "%s", reason)
 }
 
 // record saves the run as a replay file, which must be new unless replace is set.
-func (r *runReport) record(s *sweep.Session, file string, replace bool) error {
+func (r *runReport) record(s *session.Session, file string, replace bool) error {
 	if err := r.Replayed.File.Locate(s); err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/spec"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // specFlags select what to simulate. Each flag except --known corresponds to the [spec.Setting] of the same name.
@@ -168,7 +168,7 @@ func isBuiltIn(client string) bool { return client == spec.Core || client == was
 // client returns the client specified by s, compiling it if necessary. It fails if the flags do not permit that client.
 //
 // The "core" client runs in worker processes, where a debugger cannot reach it. To make breakpoints work, pass the
-// result to [sweep.Debuggable].
+// result to [session.Debuggable].
 func (t *tool) client(s sim.Spec, named clientFlags) (*adapter.Adapter, error) {
 	if err := named.permit(s); err != nil {
 		return nil, err
@@ -209,11 +209,11 @@ func (t *tool) adapter(s sim.Spec, w work) (*adapter.Adapter, error) {
 //
 // The session runs simulations in a worker process even when a debugger is attached. Otherwise, breakpoints would
 // trigger in every run, and shrinking a failure takes thousands of runs. Only the run shown to the user should stop at
-// breakpoints; see [sweep.Session.Showing].
-func (t *tool) session(s sim.Spec, named clientFlags) (*sweep.Session, error) {
+// breakpoints; see [session.Session.Showing].
+func (t *tool) session(s sim.Spec, named clientFlags) (*session.Session, error) {
 	a, err := t.client(s, named)
 	if err != nil {
 		return nil, err
 	}
-	return sweep.NewSession(a), nil
+	return session.New(a), nil
 }

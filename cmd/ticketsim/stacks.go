@@ -9,7 +9,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report/timeline"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 var errNoStacks = errors.New("--stacks: goroutine stacks are available only for Go guests; " +
@@ -19,7 +19,7 @@ var errNoStacks = errors.New("--stacks: goroutine stacks are available only for 
 // involved in the violation. If there is no violation, it returns every client's stacks at the end of the run.
 //
 // The stacks are collected in a separate replay, so collecting them cannot affect the reported result.
-func stacksAt(s *sweep.Session, file *replay.File, res *sim.Result) (all []timeline.Stacks, err error) {
+func stacksAt(s *session.Session, file *replay.File, res *sim.Result) (all []timeline.Stacks, err error) {
 	// A client that crashed in the failing step cannot dump its stacks, so try again one step earlier. The stack of the
 	// crashing goroutine is already in the crash report.
 	for step := res.Step; step >= max(1, res.Step-1); step-- {

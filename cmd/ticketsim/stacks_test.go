@@ -12,7 +12,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/tool/replay"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // dumper is a client that fails at its third input. Its stacks say how many inputs it has had.
@@ -45,7 +45,7 @@ func TestStacks(t *testing.T) {
 	for crashes, earlier := range map[bool]int64{false: 0, true: 1} {
 		a := *core.Default
 		a.New = func() adapter.Client { return &dumper{Client: core.Default.New(), crashes: crashes} }
-		s := sweep.NewSession(&a)
+		s := session.New(&a)
 		file, res, err := replay.Record(s, 1, sim.Config{Spec: sim.Spec{Scenario: "calm", Clients: 1, Callers: 1}})
 		require.NoError(t, err)
 

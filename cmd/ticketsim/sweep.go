@@ -14,6 +14,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -154,7 +155,7 @@ func (c *sweepCmd) load(t *tool, s sim.Spec, flagsErr error) (in sweep.Inputs, e
 	if err != nil {
 		return in, err
 	}
-	in.Client, in.Commit = sweep.Debuggable(client), report.Commit(s)
+	in.Client, in.Commit = session.Debuggable(client), report.Commit(s)
 	return in, c.checkApplicable(t, s)
 }
 
@@ -215,9 +216,9 @@ func (c *sweepCmd) reasons(r *sweep.Result) error {
 		stopped = exitWith(statusUnknown, "--max-findings %d ended the sweep early", c.MaxFindings)
 	case errors.Is(stopped, sweep.ErrCrashesMax):
 		stopped = exitWith(statusUnknown, "%v", stopped)
-	case errors.Is(stopped, sweep.ErrWorker):
+	case errors.Is(stopped, session.ErrWorker):
 		stopped = exitWith(statusInternal, "%v", stopped)
-	case !errors.Is(stopped, sweep.ErrDriver):
+	case !errors.Is(stopped, session.ErrDriver):
 		stopped = outError(stopped)
 	}
 	return errors.Join(stopped, checkSweep(r, c.namedChecks()...))
@@ -237,7 +238,7 @@ func (c *sweepCmd) conclude(t *tool, r *sweep.Result, runErr error) error {
 		fmt.Fprintln(t.stderr, "the sweep is unfinished; the same command continues it")
 	}
 	err = withLimitCommand(err, r)
-	if r.Seeds > 0 || !errors.Is(r.Stopped, sweep.ErrDriver) {
+	if r.Seeds > 0 || !errors.Is(r.Stopped, session.ErrDriver) {
 		c.print(t, r, err)
 	}
 	return err

@@ -13,6 +13,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -57,7 +58,7 @@ func checkFailures(r *sweep.Result) (err error) {
 	}
 	for _, f := range r.Replayed {
 		isReported := slices.ContainsFunc(r.Findings, func(g sweep.Finding) bool { return g.ID == f.ID })
-		if f.Replay == sweep.Unreadable {
+		if f.Replay == session.Unreadable {
 			err = errors.Join(err, errors.New(f.Note))
 		} else if f.Fails() && !isReported {
 			err = errors.Join(err, verdictError(f.Example.Verdict, filepath.Join(r.Dir, f.ReplayFile)+" fails"))

@@ -5,9 +5,9 @@ import (
 	"runtime"
 	"runtime/debug"
 
-	"github.com/alecthomas/kong"
+	"ticketing/sim/tool/session"
 
-	"ticketing/sim/tool/sweep"
+	"github.com/alecthomas/kong"
 )
 
 // versionFlag prints the version instead of running a command.
@@ -20,7 +20,7 @@ func (versionFlag) BeforeReset(k *kong.Kong, t *tool) error {
 		version = build.Main.Version // includes the commit if the build had VCS information
 	}
 	fmt.Fprintf(k.Stdout, "ticketsim %s, build %v, %s %s/%s\n",
-		version, sweep.NewSession(t.core).Build(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+		version, session.New(t.core).Build(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	k.Exit(0)
 	return nil
 }

@@ -59,7 +59,7 @@ type Adapter struct {
 	// Sandboxed indicates that the client's code runs in isolation with its own resource limits, so it cannot hang or
 	// crash the simulator. Its Start must discard the whole sandbox's state, because an instance serves many runs.
 	Sandboxed bool
-	// Worker is the command line that runs this executable as a worker process; see sweep.Isolate.
+	// Worker is the command line that runs this executable as a worker process; see session.Isolate.
 	Worker []string
 	// Build is a hash of the client's code, or 0 if the client is compiled into the simulator.
 	Build uint64

@@ -14,7 +14,7 @@ import (
 const (
 	Quiescence     = "quiescence"
 	Livelock       = "livelock" // checked only in model-checking scopes; see package explore
-	Crash          = "crash"    // see sweep.Isolate
+	Crash          = "crash"    // see session.Isolate
 	Clone          = "clone-differs"
 	Nondeterminism = "nondeterminism"
 	SelfTest       = "self-test"

@@ -11,7 +11,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/simtest"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 func TestDriver(t *testing.T) {
@@ -26,5 +26,5 @@ func TestDriver(t *testing.T) {
 	require.Equal(t, adapter.PropertyPanic, failures[0].Property)
 
 	_, err = simtest.Failures(simtest.Options{Spec: sim.Spec{Driver: start + "echo ret oops; read more"}, Seeds: 1})
-	require.ErrorIs(t, err, sweep.ErrDriver)
+	require.ErrorIs(t, err, session.ErrDriver)
 }

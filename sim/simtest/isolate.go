@@ -8,14 +8,14 @@ import (
 	"testing"
 
 	"ticketing/sim/adapter"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // isolate returns an adapter that runs the client in worker processes. Each worker re-executes the test binary and runs
 // only the current test. When called inside a worker, isolate never returns. Under a debugger, no workers are started
 // and the client runs in the current process.
 func isolate(t *testing.T, a *adapter.Adapter) *adapter.Adapter {
-	return sweep.Debuggable(sweep.Isolate(a, append(testFlags(), "-test.run="+pattern(t.Name()))...))
+	return session.Debuggable(session.Isolate(a, append(testFlags(), "-test.run="+pattern(t.Name()))...))
 }
 
 // testFlags returns the command-line flags that could affect the options a test passes to Run.

@@ -40,6 +40,7 @@ import (
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -193,11 +194,11 @@ func (o Options) findFailures(ctx context.Context, t *testing.T) []failure {
 
 // runSelected runs r and returns its failure, if any. It repeats the run, in case the failure was nondeterminism.
 func (o Options) runSelected(t *testing.T, r rerun) []failure {
-	s := sweep.NewSession(o.Adapter)
+	s := session.New(o.Adapter)
 	defer s.Close()
 	s.Known = r.known(o.Known)
 	res, err := s.Run(r.seed, sim.Config{Spec: o.Spec, Repeat: true})
-	if err = cmp.Or(err, sweep.Untestable(&res)); err != nil {
+	if err = cmp.Or(err, session.Untestable(&res)); err != nil {
 		t.Fatal(err)
 	}
 	if res.Fails() {
@@ -228,7 +229,7 @@ func (o Options) reportFailures(ctx context.Context, t *testing.T, failures []fa
 // [sweep.Total.Shortfalls].
 //
 // Unlike [Run], Failures does not start a worker process. If an in-process client crashes or hangs, so does the test,
-// unless the client is wrapped with [sweep.Isolate]. Guests and drivers are always isolated.
+// unless the client is wrapped with [session.Isolate]. Guests and drivers are always isolated.
 func Failures(o Options) ([]sim.Result, error) {
 	o, err := o.resolve(context.Background(), false)
 	if err != nil {
@@ -262,7 +263,7 @@ func (o Options) sweep(ctx context.Context, progress func(*sweep.Total)) (*sweep
 		return total, failures, err
 	}
 
-	s := sweep.NewSession(o.Adapter)
+	s := session.New(o.Adapter)
 	defer s.Close()
 	for _, id := range total.ViolationIDs() {
 		if !total.TooFrequent(id) {
@@ -300,7 +301,7 @@ func (o Options) checkShortfalls(total sweep.Total) (err error) {
 func (o Options) explain(ctx context.Context, t *testing.T, f failure, command string) {
 	t.Helper()
 	res := f.result
-	if !sweep.Reproducible(&res) { // The seed passes when run alone, so replaying it would not help.
+	if !session.Reproducible(&res) { // The seed passes when run alone, so replaying it would not help.
 		t.Errorf("%s    of seed %d", report.Describe(&res), res.Seed)
 		return
 	}
@@ -310,7 +311,7 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 		return
 	}
 
-	s := sweep.NewSession(o.Adapter)
+	s := session.New(o.Adapter)
 	defer s.Close()
 	s.Known = f.rerun.known(o.Known)
 
@@ -333,8 +334,8 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 }
 
 // shrinkAndDraw shrinks the failing run res, if possible, and returns the page and description of the shortest run.
-func shrinkAndDraw(ctx context.Context, s *sweep.Session, res sim.Result) (_ *report.Run, description string, _ error) {
-	file, _, err := replay.Record(s, res.Seed, sweep.ConfigOf(&res))
+func shrinkAndDraw(ctx context.Context, s *session.Session, res sim.Result) (*report.Run, string, error) {
+	file, _, err := replay.Record(s, res.Seed, session.ConfigOf(&res))
 	if err != nil {
 		return nil, "", err
 	}
@@ -350,7 +351,7 @@ func shrinkAndDraw(ctx context.Context, s *sweep.Session, res sim.Result) (_ *re
 		origin = fmt.Sprintf("seed %d was %s", res.Seed, report.ShrunkText(&res, &short.Result))
 		file, res = short.File, short.Result
 	}
-	description = report.Describe(&res) + trace.WrapNarrow("    "+origin, 8)
+	description := report.Describe(&res) + trace.WrapNarrow("    "+origin, 8)
 	if note := end.Note(1); note != "" {
 		description += "    " + note + "\n"
 	}

@@ -17,6 +17,7 @@ import (
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -69,7 +70,7 @@ func load(dir string) (*driver, error) {
 		return nil, err
 	}
 	d := &driver{Name: path.Base(dir), About: strings.TrimSpace(string(about))}
-	if d.known, err = sweep.LoadKnown(path.Join(dir, "known.txt")); err != nil {
+	if d.known, err = session.LoadKnown(path.Join(dir, "known.txt")); err != nil {
 		return nil, err
 	}
 
@@ -106,7 +107,7 @@ func loadDefect(stem string) (defect, error) {
 
 // replayDefects records a problem for each replay file that no longer reproduces its violation.
 func (d *driver) replayDefects(a *adapter.Adapter) error {
-	s := sweep.NewSession(a)
+	s := session.New(a)
 	defer s.Close()
 	for _, x := range d.Defects {
 		r, err := s.Replay(x.Replay, false)

@@ -40,7 +40,7 @@ const (
 
 // Options configures [Run].
 type Options struct {
-	// Adapter is the client to measure. Wrap it with sweep.Isolate to protect Run from client hangs and crashes.
+	// Adapter is the client to measure. Wrap it with session.Isolate to protect Run from client hangs and crashes.
 	Adapter *adapter.Adapter
 	// Workers is the number of concurrent simulations and must be at least 1. It does not affect the metrics.
 	Workers int
@@ -69,7 +69,7 @@ func (e *RunError) Error() string {
 }
 
 // Run runs the benchmark and returns one row per outage. It can fail with the context's error, a [*RunError], or an
-// error wrapping sweep.ErrWorker or a host.Limit.
+// error wrapping session.ErrWorker or a host.Limit.
 func Run(ctx context.Context, o Options) ([]Row, error) {
 	seeds := coreSeeds
 	if o.Adapter.Cost > 1 || o.Adapter.Driver != "" {

@@ -71,7 +71,7 @@ const (
 	LimitStop   Limit = "interrupted" // Options.Stop returned true
 
 	// LimitMemory means that the search process failed to allocate memory or was killed, presumably by the OOM killer.
-	// Only sweep.Session.Explore reports this limit, and States is then the only statistic available.
+	// Only session.Session.Explore reports this limit, and States is then the only statistic available.
 	LimitMemory Limit = "memory"
 )
 
@@ -155,7 +155,7 @@ func Scopes() []string {
 // s.Calls and s.FaultBudget override the scope's bounds.
 //
 // A panic in the core counts as a violation; any other panic propagates. To survive a core that hangs or crashes, use
-// sweep.Session.Explore.
+// session.Session.Explore.
 //
 // Run returns an error only if the client is not a core, the scope is unknown, the bounds are invalid, any other field
 // of s is set, or a limit is negative.

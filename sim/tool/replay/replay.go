@@ -68,7 +68,7 @@ type Preemption = cluster.Preemption
 // ID returns the [sim.Result.ID] of the recorded failure, or "" if the run passed.
 func (f *File) ID() string { return trace.JoinID(f.Property, f.Symptom) }
 
-// A Runner runs simulations. [sim.Runner] and sweep.Session implement it.
+// A Runner runs simulations. [sim.Runner] and session.Session implement it.
 type Runner interface {
 	// Run executes one simulation; see [sim.Run].
 	Run(seed uint64, c sim.Config) (sim.Result, error)

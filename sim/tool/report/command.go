@@ -8,6 +8,7 @@ import (
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -73,7 +74,7 @@ func ResultCommand(r *sim.Result) string {
 // recorded with. The command names the client explicitly because, for security, ticketsim runs a package or driver only
 // if it appears on the command line.
 func ReplayCommand(file string, s sim.Spec, flags ...string) string {
-	if _, err := sweep.ParseNumber(file); err == nil || strings.HasPrefix(file, "-") { // It looks like a seed or a flag.
+	if _, err := spec.ParseNumber(file); err == nil || strings.HasPrefix(file, "-") { // It looks like a seed or a flag.
 		file = "./" + file
 	}
 	return specCommand([]string{"run", file}, s.OnlyClient(), flags...)
@@ -108,7 +109,7 @@ func Findings(results ...*sweep.Result) []sweep.Finding {
 // seed if possible, because someone who reads the report on another machine may not have the replay file.
 func findingCommand(f *sweep.Finding) string {
 	switch {
-	case !f.Fails() || !sweep.Reproducible(&f.Example):
+	case !f.Fails() || !session.Reproducible(&f.Example):
 		return ""
 	case showsFile(f):
 		return ReplayCommand(f.ReplayFile, f.Example.Spec, KnownFlag(f.ReplayKnown)...)

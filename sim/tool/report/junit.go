@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ticketing/sim"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -78,7 +79,7 @@ func findingsSuite(findings []sweep.Finding) junitSuite {
 	for _, f := range findings {
 		problem := &junitProblem{Message: cmp.Or(f.Command, headline(&f)), Text: headline(&f) + ":\n" + details(&f)}
 		switch c := s.testCase(f.ID + " of " + f.Example.ClientName() + onBuild(&f)); {
-		case f.Replay == sweep.Unreadable:
+		case f.Replay == session.Unreadable:
 			c.Skipped = problem
 			s.Skipped++
 		case !f.Fails():

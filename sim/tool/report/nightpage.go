@@ -12,6 +12,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/property"
 	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -175,7 +176,7 @@ func (r *Report) foundText(f *sweep.Finding) string {
 
 // DrawFindings replays the first 20 findings on s, to give each a page that visualizes its failing run. It stops if a
 // run reaches a limit of the host. The report can still be written then, without the remaining pages.
-func (r *Report) DrawFindings(s *sweep.Session) (err error) {
+func (r *Report) DrawFindings(s *session.Session) (err error) {
 	for i, f := range r.Findings[:min(len(r.Findings), runPagesMax)] {
 		if r.pages[i], err = drawFinding(s, &f); err != nil {
 			return err
@@ -186,7 +187,7 @@ func (r *Report) DrawFindings(s *sweep.Session) (err error) {
 
 // drawFinding returns the page of the run that illustrates a finding. It returns nil if s cannot run the finding's
 // replay file, or does not get the run that the finding describes, as can happen with a different build.
-func drawFinding(s *sweep.Session, f *sweep.Finding) (*Run, error) {
+func drawFinding(s *session.Session, f *sweep.Finding) (*Run, error) {
 	file, err := replay.Load(f.ReplayFile)
 	if err != nil || !f.Fails() || !s.CanRun(file.Spec) {
 		return nil, nil

@@ -19,7 +19,7 @@ import (
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // leakyCore is a core that never closes a connection.
@@ -45,7 +45,7 @@ var leaky = core.New(func(o demux.Options) (demux.Core, error) {
 func TestRunPage(t *testing.T) {
 	slow := *leaky
 	slow.Cost = 100 // a small budget for shrinking suffices
-	s := sweep.NewSession(&slow)
+	s := session.New(&slow)
 	var whole *replay.File
 	seedtest.Find(t, 1000, "fails between steps 50 and 500", func(seed uint64) bool {
 		var err error

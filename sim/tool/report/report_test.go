@@ -20,6 +20,7 @@ import (
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -107,9 +108,9 @@ func TestOnlyFailuresHaveCommands(t *testing.T) {
 	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f))
 	require.NotContains(t, headline(f), "seed")
 
-	f.Runs, f.Recorded, f.Replay = 0, nil, sweep.StillFails
+	f.Runs, f.Recorded, f.Replay = 0, nil, session.StillFails
 	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f))
-	for _, f.Replay = range []sweep.ReplayState{sweep.Passes, sweep.NotReproduced} {
+	for _, f.Replay = range []session.ReplayState{session.Passes, session.NotReproduced} {
 		require.Empty(t, findingCommand(f))
 	}
 }
@@ -201,7 +202,7 @@ func TestJUnitAndJSONEscapeEvidence(t *testing.T) {
 
 func TestFormatNumber(t *testing.T) {
 	for _, text := range []string{"0", "999", "1,000", "100,000", "18,446,744,073,709,551,615"} {
-		n, err := sweep.ParseNumber(text)
+		n, err := spec.ParseNumber(text)
 		require.NoError(t, err)
 		require.Equal(t, text, FormatNumber(n))
 	}
@@ -249,7 +250,7 @@ func TestSentence(t *testing.T) {
 }
 
 func TestOmittedFindingsSayWhetherTheyFail(t *testing.T) {
-	findings := slices.Repeat([]sweep.Finding{{ID: "old", Replay: sweep.Passes}}, textFindingsMax+5)
+	findings := slices.Repeat([]sweep.Finding{{ID: "old", Replay: session.Passes}}, textFindingsMax+5)
 	var text strings.Builder
 	WriteFindings(&text, findings, func(line string) string { return line + "\n" })
 	require.Contains(t, text.String(), "\n5 more replay files of earlier findings, now passing: ")

@@ -11,7 +11,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report/timeline"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // Run is the content of the HTML page for a single run.
@@ -31,7 +31,7 @@ const (
 )
 
 // Explain replays f and returns the data for an HTML page that explains the run. It fails only if s.Run does.
-func Explain(s *sweep.Session, f *replay.File) (*Run, error) {
+func Explain(s *session.Session, f *replay.File) (*Run, error) {
 	recorder := timeline.NewRecorder(f)
 	marks := &plotter{began: trace.Never}
 	run, err := f.Replay(s, recorder.Config(sim.Config{Event: marks.observe}))

@@ -14,6 +14,7 @@ import (
 	"ticketing/sim/property"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report/timeline"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -65,7 +66,7 @@ func logText(r *sim.Result) (text string) {
 }
 
 // Comment is a [sweep.CommentFunc]. It returns the timeline of f, followed by the description of its result.
-func Comment(s *sweep.Session, f *replay.File, res *sim.Result) (string, error) {
+func Comment(s *session.Session, f *replay.File, res *sim.Result) (string, error) {
 	if res.Crashed() || f.Seeded { // Recording a timeline would repeat a crash or a very long run, which takes seconds.
 		return Describe(res) + logText(res), nil
 	}
@@ -105,7 +106,7 @@ func WriteFindings(w io.Writer, findings []sweep.Finding, line func(string) stri
 func restText(findings []sweep.Finding) string {
 	past := 0
 	for _, f := range findings {
-		if !f.Fails() && f.Replay != sweep.Unreadable {
+		if !f.Fails() && f.Replay != session.Unreadable {
 			past++
 		}
 	}
@@ -123,7 +124,7 @@ const noCommand = "no seed or replay file reproduces this by itself"
 
 // headline summarizes a finding in a few words, such as "12 runs fail like seed 7" or "no longer reproduces".
 func headline(f *sweep.Finding) string {
-	if f.Fails() || f.Replay == sweep.Unreadable {
+	if f.Fails() || f.Replay == session.Unreadable {
 		return frequency(f) + AtCommit(f.Commit) + onBuild(f)
 	}
 	return string(f.Replay) + onBuild(f)
@@ -194,7 +195,7 @@ func runsByScenario(f *sweep.Finding) string {
 	return strings.Join(items, ", ")
 }
 
-// FormatNumber formats n with thousands separators, as in "10,000". [sweep.ParseNumber] reads it back.
+// FormatNumber formats n with thousands separators, as in "10,000". [spec.ParseNumber] reads it back.
 func FormatNumber[N int | int64 | uint64](n N) string {
 	s := strconv.FormatUint(uint64(n), 10)
 	for i := len(s) - 3; i > 0; i -= 3 {

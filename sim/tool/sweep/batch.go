@@ -10,6 +10,7 @@ import (
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/internal/worker"
+	"ticketing/sim/tool/session"
 )
 
 // A batch is a range of seeds to run with one Spec. A worker process can run a whole batch and send back just the Sum.
@@ -28,16 +29,17 @@ func init() {
 
 // Run runs b inside a worker process. It implements [worker.Batch].
 func (b batch) Run(primary, verifier *worker.Runner) (any, error) {
-	return b.runOn(&Session{Known: b.Known, runner: primary}, &Session{Known: b.Known, runner: verifier})
+	return b.runOn(primary, verifier)
 }
 
-// runOn runs the batch on the primary session and returns the combined results. To check determinism, it reruns the
-// sweep's first seeds and a sample of the others on the verifier session, if they pass.
-func (b batch) runOn(primary, verifier *Session) (sum Sum, err error) {
+// runOn runs the batch on the primary runner and returns the combined results. To check determinism, it reruns the
+// sweep's first seeds and a sample of the others on the verifier, if they pass.
+func (b batch) runOn(primary, verifier *worker.Runner) (sum Sum, err error) {
+	first, second := session.On(primary, b.Known), session.On(verifier, b.Known)
 	for seed := b.Seeds.From; seed < b.Seeds.To; seed++ {
-		res, err := primary.Run(seed, sim.Config{Spec: b.Spec})
+		res, err := first.Run(seed, sim.Config{Spec: b.Spec})
 		if err == nil && !res.Fails() && b.checksDeterminism(seed) {
-			res, err = verifier.CheckDeterminism(res)
+			res, err = second.CheckDeterminism(res)
 		}
 		if err != nil {
 			return Sum{}, err
@@ -48,7 +50,7 @@ func (b batch) runOn(primary, verifier *Session) (sum Sum, err error) {
 			break
 		}
 	}
-	sum.Probes, sum.ProbeRuns = primary.runner.TakeProbes()
+	sum.Probes, sum.ProbeRuns = primary.TakeProbes()
 	return sum, nil
 }
 
@@ -67,16 +69,17 @@ func (b batch) checksDeterminism(seed uint64) bool {
 
 // A batchRunner runs batches one at a time and rechecks their findings.
 type batchRunner struct {
-	primary  *Session
-	verifier *Session // reruns seeds to check determinism; its coverage probes do not count
+	known    spec.Known
+	primary  *worker.Runner
+	verifier *worker.Runner // reruns seeds to check determinism; its coverage probes do not count
 
 	examined map[string]examination // keyed by finding ID
 }
 
 func newBatchRunner(a *adapter.Adapter, known spec.Known) *batchRunner {
-	primary := NewSession(a)
-	primary.Known = known
-	return &batchRunner{primary: primary, verifier: primary.fresh(), examined: map[string]examination{}}
+	return &batchRunner{
+		known: known, primary: worker.NewRunner(a), verifier: worker.NewRunner(a), examined: map[string]examination{},
+	}
 }
 
 func (w *batchRunner) close() {
@@ -85,13 +88,14 @@ func (w *batchRunner) close() {
 }
 
 // run runs a batch and then reruns its findings to confirm them. If a seed crashes the worker process, run stops after
-// that seed. Any returned error wraps ErrWorker or ErrDriver, or is a [LimitError]. The sum is valid even then.
+// that seed. Any returned error wraps session.ErrWorker or session.ErrDriver, or is a [LimitError]. The sum is valid
+// even then.
 func (w *batchRunner) run(b batch) (sum Sum, err error) {
 	crashed := false
 	switch {
 	case b.Driver != "":
 		sum, crashed, err = w.runDriver(b)
-	case w.primary.runner.UsesWorker():
+	case w.primary.UsesWorker():
 		sum, crashed, err = w.runInWorker(b)
 	default:
 		sum, err = b.runOn(w.primary, w.verifier)
@@ -116,7 +120,7 @@ func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
 	sum, err = b.runOn(w.primary, w.verifier)
 	for i := range sum.Findings {
 		res := &sum.Findings[i].Example
-		if err := Untestable(res); err != nil {
+		if err := session.Untestable(res); err != nil {
 			return Sum{}, false, err
 		}
 		crashed = crashed || res.Crashed()
@@ -127,7 +131,7 @@ func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
 // runInWorker runs a batch in the worker process. If the process crashes, runInWorker finds the offending seed and
 // returns the sum up to and including that seed.
 func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
-	whole, crash, err := w.primary.runner.RunBatch(b)
+	whole, crash, err := w.primary.RunBatch(b)
 	if err != nil {
 		return Sum{}, false, err
 	}
@@ -136,7 +140,7 @@ func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 	}
 
 	if b.Seeds.Len() == 1 {
-		// Rerun the seed through Session.Run, which locates the crash and converts it to a result.
+		// Rerun the seed through session.Session.Run, which locates the crash and converts it to a result.
 		sum, err = b.runOn(w.primary, w.verifier)
 	} else {
 		// The partial sum was lost in the crash. Run the seeds one by one to rebuild it and find the culprit.
@@ -147,7 +151,7 @@ func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 	// That seed's result may not show the crash, because an earlier failed check takes precedence.
 	if err == nil && sum.Failed() == 0 {
 		return Sum{}, false, fmt.Errorf("%w on seeds %v, but the crash did not recur when the seeds were rerun: %s",
-			ErrWorker, b.Seeds, crash)
+			session.ErrWorker, b.Seeds, crash)
 	}
 	return sum, true, err
 }
@@ -211,9 +215,10 @@ func (w *batchRunner) examine(f *Finding) (sim.Result, error) {
 		return e.fresh, nil
 	}
 
-	session := w.primary.fresh()
-	defer session.Close()
-	fresh, err := session.Reconcile(f.Example, sim.Result{})
+	s := session.New(w.primary.Adapter)
+	defer s.Close()
+	s.Known = w.known
+	fresh, err := s.Reconcile(f.Example, sim.Result{})
 	if err != nil {
 		return fresh, err
 	}

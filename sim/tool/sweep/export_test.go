@@ -7,10 +7,11 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/session"
 )
 
-// MustReplay calls [Session.Replay] and fails the test on an error.
-func MustReplay(t *testing.T, s *Session, f *replay.File) Replayed {
+// MustReplay calls [session.Session.Replay] and fails the test on an error.
+func MustReplay(t *testing.T, s *session.Session, f *replay.File) session.Replayed {
 	r, err := s.Replay(f, false)
 	require.NoError(t, err)
 	return r

@@ -15,13 +15,14 @@ import (
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/session"
 )
 
 const replayExt = ".replay"
 
 // A CommentFunc returns the comment for a replay file, given the result of its run. It must be safe for concurrent use.
 // Most callers use report.Comment.
-type CommentFunc func(*Session, *replay.File, *sim.Result) (string, error)
+type CommentFunc func(*session.Session, *replay.File, *sim.Result) (string, error)
 
 // A savedFile is a replay file that reproduces a failure.
 type savedFile struct {
@@ -81,7 +82,7 @@ func (s *store) replay(ctx context.Context) error {
 // the replay. A file that still reproduces its failure is added to s.files, so that the sweep does not save a second
 // file for the same failure.
 func (s *store) runFile(name string) (f Finding, others []replay.Recording, err error) {
-	f = Finding{ID: name, ReplayFile: name, Replay: Unreadable}
+	f = Finding{ID: name, ReplayFile: name, Replay: session.Unreadable}
 	f.Example.Verdict = sim.Unknown
 	file, err := replay.Load(s.path(name))
 	if err != nil {
@@ -89,21 +90,21 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 		return f, nil, nil
 	}
 
-	session := s.session.fresh()
-	defer session.Close()
-	r, err := session.Replay(file, false)
+	runner := s.session.Fresh()
+	defer runner.Close()
+	r, err := runner.Replay(file, false)
 	if err != nil {
 		return f, nil, err
 	}
 	f.Replay, f.Note, f.ReplayKnown = r.State, r.Why, r.Result.Known
 	if r.Fuzzed { // Any of the fuzzed runs may have needed any entry.
-		f.ReplayKnown = session.Known
+		f.ReplayKnown = runner.Known
 	}
-	switch err := Untestable(&r.Result); {
+	switch err := session.Untestable(&r.Result); {
 	case err != nil:
-		f.Replay, f.Note = Unreadable, s.path(name)+": "+err.Error()
+		f.Replay, f.Note = session.Unreadable, s.path(name)+": "+err.Error()
 		return f, nil, nil
-	case r.State == Unreadable:
+	case r.State == session.Unreadable:
 		f.Note = s.path(name) + ": " + r.Why + "; move it to the directory for that client"
 		f.Example.Spec = file.Spec
 		return f, nil, nil
@@ -125,7 +126,7 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 	return f, r.Others, nil
 }
 
-// An otherFailure is one of the [Replayed.Others] of the named replay file.
+// An otherFailure is one of the [session.Replayed.Others] of the named replay file.
 type otherFailure struct {
 	replay.Recording
 	foundIn string
@@ -133,17 +134,17 @@ type otherFailure struct {
 
 // saveOther adds a finding for a failure that was found while checking an earlier finding, and saves its run.
 func (s *store) saveOther(other otherFailure) error {
-	f := Finding{ReplayFile: other.foundIn, ReplayKnown: s.session.Known, Replay: FailsDifferently}
+	f := Finding{ReplayFile: other.foundIn, ReplayKnown: s.session.Known, Replay: session.FailsDifferently}
 	f.Note = "found while checking an earlier finding"
 	f.setExample(&other.Result)
 
 	// A fuzzed run has no seed. If its recording does not fail like it, only the earlier file leads to the failure.
 	if other.File.Expects(other.Result) {
-		f.ReplayFile, f.ReplayKnown, f.Replay = s.newFileName(&other.Result), other.Result.Known, StillFails
+		f.ReplayFile, f.ReplayKnown, f.Replay = s.newFileName(&other.Result), other.Result.Known, session.StillFails
 		f.SeedOnly = other.File.Seeded
-		session := s.session.fresh()
-		defer session.Close()
-		if err := s.saveRun(session, f.ReplayFile, other.Recording, ""); err != nil {
+		runner := s.session.Fresh()
+		defer runner.Close()
+		if err := s.saveRun(runner, f.ReplayFile, other.Recording, ""); err != nil {
 			return err
 		}
 		s.files[f.ID] = savedFile{f.ReplayFile, f.ReplayKnown, abridge(other.Result), f.SeedOnly}
@@ -153,7 +154,7 @@ func (s *store) saveOther(other otherFailure) error {
 }
 
 // saveFindings makes sure that a replay file reproduces each of the seeds' findings, and stores its name in the
-// finding. A finding gets no file if it is a limit or is not [Reproducible].
+// finding. A finding gets no file if it is a limit or is not [session.Reproducible].
 func (s *store) saveFindings() error {
 	s.result.Findings = slices.Clone(s.result.Findings) // The running sweep owns the original.
 	findings := s.result.Findings
@@ -161,7 +162,7 @@ func (s *store) saveFindings() error {
 		s.link(&findings[i])
 	}
 	for i, f := range findings {
-		if f.ReplayFile != "" || f.IsLimit() || !Reproducible(&f.Example) {
+		if f.ReplayFile != "" || f.IsLimit() || !session.Reproducible(&f.Example) {
 			continue
 		}
 		if err := s.saveExample(&findings[i]); err != nil {
@@ -192,13 +193,13 @@ func (s *store) saveExample(f *Finding) error {
 		return err
 	}
 
-	session := s.sessionFor(f)
-	defer session.Close()
-	run, note, err := recordExample(session, f)
+	runner := s.sessionFor(f)
+	defer runner.Close()
+	run, note, err := recordExample(runner, f)
 	if err != nil {
 		return err
 	}
-	if err := s.saveRun(session, f.ReplayFile, run, note); err != nil {
+	if err := s.saveRun(runner, f.ReplayFile, run, note); err != nil {
 		return err
 	}
 	s.files[f.ID] = savedFile{name: f.ReplayFile, known: run.Result.Known, seedOnly: run.File.Seeded}
@@ -207,16 +208,16 @@ func (s *store) saveExample(f *Finding) error {
 }
 
 // sessionFor returns a new session for the runs of f's example. The caller must close it.
-func (s *store) sessionFor(f *Finding) *Session {
-	session := s.session.fresh()
-	session.Known = f.Example.Known // The finding's command lists only these, and must shrink to the same run.
-	return session
+func (s *store) sessionFor(f *Finding) *session.Session {
+	runner := s.session.Fresh()
+	runner.Known = f.Example.Known // The finding's command lists only these, and must shrink to the same run.
+	return runner
 }
 
 // recordExample records f's example. If the file can hold only the seed, the note says why.
-func recordExample(session *Session, f *Finding) (run replay.Recording, note string, err error) {
+func recordExample(runner *session.Session, f *Finding) (run replay.Recording, note string, err error) {
 	const consequence = ", so the file stores only its seed, which is valid only for this code"
-	run.File, run.Result, err = replay.Record(session, f.Example.Seed, ConfigOf(&f.Example))
+	run.File, run.Result, err = replay.Record(runner, f.Example.Seed, session.ConfigOf(&f.Example))
 	switch {
 	case err != nil:
 		return run, "", err
@@ -288,15 +289,15 @@ func (s *store) saveShrunk(ctx context.Context, f *Finding) error {
 	if err != nil || ctx.Err() != nil { // If the user has deleted or damaged the file, leave it that way.
 		return nil
 	}
-	session := s.sessionFor(f)
-	defer session.Close()
-	run, _, err := recordExample(session, f)
+	runner := s.sessionFor(f)
+	defer runner.Close()
+	run, _, err := recordExample(runner, f)
 	if err != nil {
 		return err
 	}
 
 	// Some runs, such as crashes, cannot be shrunk. Their recording may still be shorter than the file.
-	short, end, err := session.Shrink(ctx, run.File)
+	short, end, err := runner.Shrink(ctx, run.File)
 	isShrunk := err == nil
 	if isShrunk {
 		run = short
@@ -312,7 +313,7 @@ func (s *store) saveShrunk(ctx context.Context, f *Finding) error {
 		return nil
 	}
 
-	if err := s.saveRun(session, f.ReplayFile, run, end.Note(1)); err != nil {
+	if err := s.saveRun(runner, f.ReplayFile, run, end.Note(1)); err != nil {
 		return err
 	}
 	f.ReplayKnown, f.SeedOnly = run.Result.Known, false
@@ -323,11 +324,11 @@ func (s *store) saveShrunk(ctx context.Context, f *Finding) error {
 }
 
 // saveRun saves a recorded run under the given name. The note, if any, ends the file's comment.
-func (s *store) saveRun(session *Session, name string, run replay.Recording, note string) error {
-	if err := run.File.Locate(session); err != nil {
+func (s *store) saveRun(runner *session.Session, name string, run replay.Recording, note string) error {
+	if err := run.File.Locate(runner); err != nil {
 		return err
 	}
-	comment, err := s.comment(session, run.File, &run.Result)
+	comment, err := s.comment(runner, run.File, &run.Result)
 	if err != nil {
 		return err
 	}

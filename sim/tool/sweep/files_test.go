@@ -20,6 +20,7 @@ import (
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/session"
 )
 
 // A version is a client with a number that stands for its source.
@@ -53,7 +54,7 @@ func slow(step func(demux.Core, demux.Time, *demux.Input) []demux.Effect) *adapt
 	return a
 }
 
-func noComment(*Session, *replay.File, *sim.Result) (string, error) { return "", nil }
+func noComment(*session.Session, *replay.File, *sim.Result) (string, error) { return "", nil }
 
 // planned returns a new sweep of the contended Spec into dir.
 func planned(dir string, seeds Range) *Result {
@@ -72,9 +73,9 @@ func (v version) begin(t *testing.T, r *Result) *store {
 	s, err := openStore(r)
 	require.NoError(t, err)
 	t.Cleanup(func() { s.close() })
-	session := NewSession(v.built())
-	r.Build = session.Build()
-	require.NoError(t, s.begin(session, noComment))
+	runner := session.New(v.built())
+	r.Build = runner.Build()
+	require.NoError(t, s.begin(runner, noComment))
 	return s
 }
 
@@ -116,12 +117,16 @@ func TestFindingFailsWhileItsFileDoes(t *testing.T) {
 
 	for _, night := range []struct {
 		version
-		want ReplayState
-	}{{version{4, busy.client}, StillFails}, {correct, NotReproduced}, {version{5, busy.client}, StillFails}} {
+		want session.ReplayState
+	}{
+		{version{4, busy.client}, session.StillFails},
+		{correct, session.NotReproduced},
+		{version{5, busy.client}, session.StillFails},
+	} {
 		findings := night.night(t, dir, Range{})
 		require.Len(t, findings, 1)
 		require.Equal(t, night.want, findings[0].Replay)
-		require.Equal(t, night.want == StillFails, findings[0].Fails())
+		require.Equal(t, night.want == session.StillFails, findings[0].Fails())
 	}
 
 	findings := tokenless.night(t, dir, Range{To: 5})
@@ -140,7 +145,8 @@ func TestNewHitLeavesFileThatPasses(t *testing.T) {
 		findings := version{4 + source, busy.client}.night(t, dir, Range{To: 10})
 		require.Len(t, findings, 1)
 		require.Equal(t, strings.TrimSuffix(found.ReplayFile, replayExt)+"-2"+replayExt, findings[0].ReplayFile)
-		require.Equal(t, StillFails, MustReplay(t, NewSession(busy.client), load(t, findings[0].ReplayFile)).State)
+		again := MustReplay(t, session.New(busy.client), load(t, findings[0].ReplayFile))
+		require.Equal(t, session.StillFails, again.State)
 		require.Equal(t, old, load(t, found.ReplayFile))
 	}
 }
@@ -151,7 +157,7 @@ func TestDamagedFileIsNotOfferedForReplay(t *testing.T) {
 	findings := busy.night(t, dir, Range{To: 10})
 	require.Len(t, findings, 2)
 	require.False(t, load(t, findings[0].ReplayFile).Seeded)
-	require.Equal(t, Unreadable, findings[1].Replay)
+	require.Equal(t, session.Unreadable, findings[1].Replay)
 }
 
 func TestFindingGetsAFileHoweverManyHavePassed(t *testing.T) {
@@ -185,9 +191,9 @@ func (v version) checkpoint(t *testing.T, s *store, to uint64) Finding {
 
 // killed returns a sweep that saved a finding in its first seed, and was killed. A later seed fails sooner.
 func killed(t *testing.T) (r *Result, found Finding) {
-	session := NewSession(busy.client)
+	runner := session.New(busy.client)
 	failingStep := func(seed uint64) int64 {
-		res, err := session.Run(seed, sim.Config{Spec: contended})
+		res, err := runner.Run(seed, sim.Config{Spec: contended})
 		require.NoError(t, err)
 		if !res.Fails() {
 			return 0
@@ -210,7 +216,7 @@ func TestFindingIsRecordedOnceAndImmediately(t *testing.T) {
 	file := load(t, found.ReplayFile)
 	require.NotEmpty(t, file.Draws)
 	require.Equal(t, r.Build, file.Build)
-	require.Equal(t, StillFails, MustReplay(t, NewSession(busy.client), file).State)
+	require.Equal(t, session.StillFails, MustReplay(t, session.New(busy.client), file).State)
 
 	s := busy.begin(t, planned(r.Dir, r.Flags.Seeds))
 	require.NoError(t, s.replay(t.Context()))
@@ -334,11 +340,11 @@ func TestRanking(t *testing.T) {
 		{ID: "frequent", Runs: 5, Example: violation},
 		{ID: "rare", Runs: 1, Example: violation},
 		{ID: "forged", Runs: 90, FaultyServer: true, Example: violation},
-		{ID: "earlier", Replay: StillFails, Example: violation},
+		{ID: "earlier", Replay: session.StillFails, Example: violation},
 		{ID: "leak", Runs: 999, Example: sim.Result{Verdict: sim.Violation, Property: adapter.PropertyDeterminism}},
 		{ID: "limit", Runs: 99, Example: sim.Result{Verdict: sim.Unknown}},
-		{ID: "damaged", Replay: Unreadable, Example: sim.Result{Verdict: sim.Unknown}},
-		{ID: "gone", Replay: NotReproduced, Example: violation},
+		{ID: "damaged", Replay: session.Unreadable, Example: sim.Result{Verdict: sim.Unknown}},
+		{ID: "gone", Replay: session.NotReproduced, Example: violation},
 	}
 	reversed := slices.Clone(want)
 	slices.Reverse(reversed)

@@ -11,6 +11,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
+	"ticketing/sim/tool/session"
 )
 
 // A Finding groups the failures that share a [sim.Result.ID]. It comes either from a sweep's seeds or from a replay
@@ -32,8 +33,8 @@ type Finding struct {
 
 	// Replay is the outcome of running ReplayFile, and Note explains it. They are set only if the finding comes from a
 	// replay file, in which case Runs is 0.
-	Replay ReplayState `json:"replay,omitempty"`
-	Note   string      `json:"note,omitempty"`
+	Replay session.ReplayState `json:"replay,omitempty"`
+	Note   string              `json:"note,omitempty"`
 
 	// Commit and Build identify the code on which Example ran. [Findings] sets Commit if it is known, and Build if the
 	// client was swept on several builds.
@@ -134,7 +135,7 @@ func Ranked(findings []Finding) []Finding {
 	return slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {
 		return cmp.Or(
 			trueFirst(a.Fails(), b.Fails()),
-			trueFirst(a.Replay == Unreadable, b.Replay == Unreadable),
+			trueFirst(a.Replay == session.Unreadable, b.Replay == session.Unreadable),
 			a.Example.Verdict.Compare(b.Example.Verdict),
 			trueFirst(!isDeterminism(a), !isDeterminism(b)),
 			trueFirst(a.Runs > 0, b.Runs > 0),

@@ -19,6 +19,7 @@ import (
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -54,7 +55,8 @@ func sweepInto(t *testing.T, dir string, first uint64, a *adapter.Adapter) (*swe
 func TestLimitInAnyRunLeavesNoTrace(t *testing.T) {
 	buggy := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
 	first := seedtest.Find(t, 1000, "fails", func(seed uint64) bool {
-		_, res := record(t, sweep.NewSession(buggy), seed, oneClient)
+		res, err := session.New(buggy).Run(seed, sim.Config{Spec: oneClient})
+		require.NoError(t, err)
 		return res.Fails()
 	})
 	for name, client := range map[string]*adapter.Adapter{"correct": core.Default, "buggy": buggy} {
@@ -107,12 +109,12 @@ func (endless) Start(trace.Time, *adapter.Setup) error {
 func TestLimitAfterAnAcceptedFailureIsNotAnotherFailure(t *testing.T) {
 	a := *core.Default
 	a.New = func() adapter.Client { return endless{core.Default.New()} }
-	s := sweep.NewSession(&a)
+	s := session.New(&a)
 	s.Known = "match"
 
-	r := sweep.MustReplay(t, s, &replay.File{Spec: contended, Verdict: sim.Violation, Property: "match"})
+	r := sweep.MustReplay(t, s, &replay.File{Spec: oneClient, Verdict: sim.Violation, Property: "match"})
 	require.Equal(t, sim.Unknown, r.Result.Verdict)
-	require.Equal(t, sweep.Accepted, r.State)
+	require.Equal(t, session.Accepted, r.State)
 	require.Empty(t, r.Others)
 }
 
@@ -121,11 +123,11 @@ func TestLimitIsAnError(t *testing.T) {
 	countdown.Store(1)
 	a := *core.Default
 	a.New = func() adapter.Client { return starved{core.Default.New().(*core.Client), &countdown} }
-	s := sweep.NewSession(&a)
+	s := session.New(&a)
 
-	_, err := s.Run(1, sim.Config{Spec: contended})
+	_, err := s.Run(1, sim.Config{Spec: oneClient})
 	require.ErrorIs(t, err, host.Descriptors)
-	res, err := s.Run(1, sim.Config{Spec: contended})
+	res, err := s.Run(1, sim.Config{Spec: oneClient})
 	require.NoError(t, err, "the limit has passed")
 	require.Equal(t, sim.Pass, res.Verdict)
 }

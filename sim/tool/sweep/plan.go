@@ -9,6 +9,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/session"
 )
 
 // A Plan describes a whole sweep, from the replay files of earlier sweeps to the verdict. Only Night and Dir are
@@ -86,10 +87,10 @@ func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
 	if err != nil {
 		return r, err
 	}
-	session := NewSession(in.Client)
-	session.Known, r.Known = in.Known, in.Known
-	r.Code = Code{Build: session.Build(), Commit: in.Commit, GoVersion: session.runner.Adapter.GoVersion}
-	if err := s.begin(session, p.Comment); err != nil {
+	runner := session.New(in.Client)
+	runner.Known, r.Known = in.Known, in.Known
+	r.Code = Code{Build: runner.Build(), Commit: in.Commit, GoVersion: runner.Adapter().GoVersion}
+	if err := s.begin(runner, p.Comment); err != nil {
 		return r, err
 	}
 

@@ -3,6 +3,8 @@ package sweep
 import (
 	"fmt"
 	"strings"
+
+	"ticketing/sim/spec"
 )
 
 // A Range is the half-open interval of seeds [From, To). To must not be less than From.
@@ -20,7 +22,7 @@ func (r Range) String() string { return fmt.Sprintf("%d..%d", r.From, r.To) }
 // MarshalText encodes r like [Range.String].
 func (r Range) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
-// UnmarshalText parses "From..To", with numbers as in [ParseNumber].
+// UnmarshalText parses "From..To", with numbers as in [spec.ParseNumber].
 func (r *Range) UnmarshalText(text []byte) error {
 	from, to, ok := parsePair(text, "..")
 	if !ok {
@@ -33,8 +35,8 @@ func (r *Range) UnmarshalText(text []byte) error {
 // parsePair parses two numbers separated by sep and checks that a <= b.
 func parsePair(text []byte, sep string) (a, b uint64, ok bool) {
 	left, right, _ := strings.Cut(string(text), sep)
-	a, errA := ParseNumber(left)
-	b, errB := ParseNumber(right)
+	a, errA := spec.ParseNumber(left)
+	b, errB := spec.ParseNumber(right)
 	return a, b, errA == nil && errB == nil && a <= b
 }
 

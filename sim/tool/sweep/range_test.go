@@ -27,6 +27,8 @@ func TestUnmarshalRangeAndShard(t *testing.T) {
 	var r Range
 	require.NoError(t, r.UnmarshalText([]byte("5..18446744073709551615")))
 	require.Equal(t, Range{From: 5, To: 1<<64 - 1}, r)
+	require.NoError(t, r.UnmarshalText([]byte("10,000..1e6")))
+	require.Equal(t, Range{From: 10_000, To: 1_000_000}, r)
 	var s Shard
 	require.NoError(t, s.UnmarshalText([]byte("3/8")))
 	require.Equal(t, Shard{Number: 3, Count: 8}, s)

@@ -32,7 +32,7 @@ type Result struct {
 	Elapsed time.Duration `json:"elapsed_ns"`        // time spent running seeds
 
 	// Stopped is why the sweep finished with seeds remaining, if it did. It wraps [ErrFindingsMax], [ErrCrashesMax],
-	// [ErrWorker] or [ErrDriver], or comes from the directory.
+	// [session.ErrWorker] or [session.ErrDriver], or comes from the directory.
 	Stopped error `json:"-"`
 
 	// Total covers the seeds that have finished, and Replayed holds the outcomes of the directory's replay files. In

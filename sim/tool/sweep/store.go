@@ -14,6 +14,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"ticketing/sim/tool/output"
+	"ticketing/sim/tool/session"
 )
 
 const (
@@ -29,7 +30,7 @@ type store struct {
 	unfinished *Result // the sweep in that file, if begin may continue it
 	lock       *flock.Flock
 
-	session *Session // never runs; every file gets a fresh copy
+	session *session.Session // never runs; every file gets a fresh copy
 	comment CommentFunc
 	files   map[string]savedFile // by failure ID; only the files that fail in this sweep
 
@@ -117,11 +118,11 @@ func (s *store) addFile() error {
 
 // begin records the Result's Code and Known. If the directory's latest sweep is unfinished and is the same sweep, begin
 // copies its progress into the Result instead.
-func (s *store) begin(session *Session, comment CommentFunc) error {
+func (s *store) begin(runner *session.Session, comment CommentFunc) error {
 	if s == nil {
 		return nil
 	}
-	s.session, s.comment = session, comment
+	s.session, s.comment = runner, comment
 	switch {
 	case s.unfinished == nil:
 		return s.save()

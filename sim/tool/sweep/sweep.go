@@ -5,17 +5,15 @@
 //
 //   - [Run] runs a range of seeds and groups their failures by ID into findings.
 //   - A [Plan] runs a whole sweep. It keeps the [Result] in a directory, along with a replay file for each finding.
-//   - A [Session] runs, replays and shrinks a single simulation.
-//   - [Isolate] moves the client into worker processes, so that sweeps and sessions survive client crashes and hangs.
 //
-// Package [ticketing/sim/tool/report] renders the results.
+// Package [session] replays and shrinks the findings, and package [ticketing/sim/tool/report] renders the results.
 //
 // [sim.Decide] determines whether a run fails. A failure ID consists of the violated property and a symptom, which
 // distinguishes different violations of the same property. A [Finding] groups all failures with the same ID. Violations
 // listed in Options.Known are known violations and do not fail a run. See .github/CONTRIBUTING.md for a glossary.
 //
-// A sweep runs on worker goroutines, each of which takes one batch of seeds at a time. With [Isolate], each worker
-// forwards its batches to a worker process.
+// A sweep runs on worker goroutines, each of which takes one batch of seeds at a time. With [session.Isolate], each
+// worker forwards its batches to a worker process.
 package sweep
 
 import (
@@ -27,6 +25,8 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/internal/worker"
+	"ticketing/sim/tool/session"
 )
 
 // batchSeeds is the maximum number of seeds a worker takes at a time.
@@ -39,7 +39,7 @@ const batchesAheadMax = 64
 const usualOps = 128
 
 // crashesMax is the number of crashes or hangs after which a sweep gives up. The limit is low because each crash or
-// hang can take seconds to detect. It also applies to the fuzzed runs in [Session.Replay].
+// hang can take seconds to detect.
 const crashesMax = 5
 
 // Options configure a sweep. Seeds and Workers are required.
@@ -73,20 +73,21 @@ var (
 // not reported as errors.
 //
 // Run returns an error if the Spec is invalid or o.Progress fails. If it has to stop with seeds remaining, it returns
-// [ErrWorker], [ErrDriver], [ErrCrashesMax], [ErrFindingsMax] or a [LimitError]. The total is valid even if the error
-// is non-nil.
+// [session.ErrWorker], [session.ErrDriver], [ErrCrashesMax], [ErrFindingsMax] or a [LimitError]. The total is valid
+// even if the error is non-nil.
 func Run(ctx context.Context, o Options) (*Total, error) {
-	session := NewSession(o.Adapter)
+	runner := worker.NewRunner(o.Adapter)
 	var err error
-	if o.Spec, err = session.runner.Spec(o.Spec); err != nil {
+	if o.Spec, err = runner.Spec(o.Spec); err != nil {
 		return &Total{}, err
 	}
+	code := Code{Build: session.New(o.Adapter).Build()}
 	s := &scheduler{
 		Options:    o,
-		batchSeeds: seedsPerBatch(session.slowdown(), o.Ops),
+		batchSeeds: seedsPerBatch(max(1, runner.Adapter.Cost), o.Ops),
 		unassigned: Range{From: o.Seeds.From + o.Done.Seeds, To: o.Seeds.To},
 		ahead:      map[uint64]outcome{},
-		total:      Total{Code: Code{Build: session.Build()}, Spec: o.Spec, Known: o.Known, First: o.Seeds.From},
+		total:      Total{Code: code, Spec: o.Spec, Known: o.Known, First: o.Seeds.From},
 	}
 	s.changed.L = &s.mu
 	s.total.Add(&o.Done)

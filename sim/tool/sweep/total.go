@@ -25,7 +25,7 @@ type Total struct {
 
 // Code identifies the code under test. A seed gives the same run only with the same code.
 type Code struct {
-	Build     sim.Hash `json:"build"`            // see [Session.Build]
+	Build     sim.Hash `json:"build"`            // see [session.Session.Build]
 	Commit    string   `json:"commit,omitempty"` // the commit that the code was built from, if known
 	GoVersion string   `json:"go,omitempty"`     // the Go release that compiled a guest
 }

@@ -14,6 +14,7 @@ import (
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/session"
 )
 
 func TestSweepWithoutEvidenceIsUnknown(t *testing.T) {
@@ -63,8 +64,8 @@ func TestFailureOfFuzzedRunBecomesAFinding(t *testing.T) {
 		}
 		return m.Step(now, in)
 	})}
-	r := MustReplay(t, NewSession(buggy.client), fixed)
-	require.Equal(t, NotReproduced, r.State)
+	r := MustReplay(t, session.New(buggy.client), fixed)
+	require.Equal(t, session.NotReproduced, r.State)
 	require.True(t, r.Fails())
 
 	dir := t.TempDir()
@@ -73,8 +74,8 @@ func TestFailureOfFuzzedRunBecomesAFinding(t *testing.T) {
 	for range 2 { // The second sweep must not save the failure again.
 		findings := replayDir(t, dir, buggy, "")
 		require.Len(t, findings, len(r.Others))
-		again := MustReplay(t, NewSession(buggy.client), load(t, findings[0].ReplayFile))
-		require.Equal(t, StillFails, again.State)
+		again := MustReplay(t, session.New(buggy.client), load(t, findings[0].ReplayFile))
+		require.Equal(t, session.StillFails, again.State)
 		require.Equal(t, findings[0].ID, again.Result.ID())
 
 		names, _ := filepath.Glob(filepath.Join(dir, "*"+replayExt))
@@ -151,18 +152,11 @@ func TestAcceptedFileIsStillFuzzed(t *testing.T) {
 	spec := contended
 	spec.Faults = "caller.forget=1"
 	old := &replay.File{Spec: spec, Verdict: sim.Violation, Property: "values", Symptom: "a:b", Step: 1000}
-	s := NewSession(busy.client)
+	s := session.New(busy.client)
 	s.Known = "values:a:b"
 	r := MustReplay(t, s, old)
-	require.Equal(t, Accepted, r.State)
-	require.True(t, containsID(r.Others, "values:outcome-reached.busy:reply-read"))
-}
-
-func TestFuzzedRunsOutlastALateFailure(t *testing.T) {
-	late := &replay.File{Spec: sim.Spec{Scenario: "calm"}, Verdict: sim.Violation, Step: 500_000, Seeded: true}
-	x, err := NewSession(nil).newSearch(late, &replay.Recording{File: late})
-	require.NoError(t, err)
-	_, c := x.fuzzedRun(1)
-	require.Greater(t, c.StepsMax, late.Step)
-	require.Nil(t, c.Source, "only a seed can reproduce a run of this length")
+	require.Equal(t, session.Accepted, r.State)
+	require.True(t, slices.ContainsFunc(r.Others, func(other replay.Recording) bool {
+		return other.Result.ID() == "values:outcome-reached.busy:reply-read"
+	}))
 }

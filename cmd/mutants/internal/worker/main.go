@@ -20,6 +20,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/tool/explore"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -34,7 +35,7 @@ func main() {
 		run = exploreScope
 	}
 	kill, err := run(j)
-	if errors.Is(err, sweep.ErrWorker) {
+	if errors.Is(err, session.ErrWorker) {
 		panic(err)
 	}
 	if err == nil {
@@ -47,9 +48,9 @@ func main() {
 
 // exploreScope returns the violation that the model checker finds, if any.
 func exploreScope(j job.Job) (kill job.Kill, err error) {
-	session := sweep.NewSession(sweep.Isolate(core.Default, os.Args[1:]...))
-	defer session.Close()
-	report, err := session.Explore(j.Spec, explore.Options{})
+	s := session.New(session.Isolate(core.Default, os.Args[1:]...))
+	defer s.Close()
+	report, err := s.Explore(j.Spec, explore.Options{})
 	v := report.Violation
 	if v == nil {
 		return kill, err
@@ -61,7 +62,7 @@ func exploreScope(j job.Job) (kill job.Kill, err error) {
 }
 
 func sweepSeeds(j job.Job) (kill job.Kill, err error) {
-	client := sweep.Isolate(core.Default, os.Args[1:]...)
+	client := session.Isolate(core.Default, os.Args[1:]...)
 	if j.Guest != "" {
 		selector := job.SelectorEnv + "=" + os.Getenv(job.SelectorEnv)
 		if client, err = wasm.Load(context.Background(), j.Client, j.Guest, selector); err != nil {
@@ -96,8 +97,8 @@ func broken(client *adapter.Adapter, r *sim.Result) (rule.Set, error) {
 	if r.Crashed() {
 		return 0, nil
 	}
-	session := sweep.NewSession(client)
-	defer session.Close()
-	again, err := session.Run(r.Seed, sim.Config{Spec: r.Spec})
+	s := session.New(client)
+	defer s.Close()
+	again, err := s.Run(r.Seed, sim.Config{Spec: r.Spec})
 	return again.Score.Broken, err
 }

@@ -12,7 +12,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/tool/internal/worker"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // recurse overflows the stack.
@@ -80,7 +80,7 @@ func TestPanicInAnyClientIsAViolation(t *testing.T) {
 
 // runIsolated runs a seed in a worker process, which is the test t.
 func runIsolated(t *testing.T, a *adapter.Adapter) sim.Result {
-	s := worker.NewRunner(sweep.Isolate(a, "-test.run=^"+t.Name()+"$"))
+	s := worker.NewRunner(session.Isolate(a, "-test.run=^"+t.Name()+"$"))
 	defer s.Close()
 	res, err := s.Run(1, observed)
 	require.NoError(t, err)
@@ -100,7 +100,7 @@ func TestCrashThatDoesNotRecurStillFails(t *testing.T) {
 			os.Exit(7)
 		}
 	})
-	r := worker.NewRunner(sweep.Isolate(a, "-test.run=^"+t.Name()+"$"))
+	r := worker.NewRunner(session.Isolate(a, "-test.run=^"+t.Name()+"$"))
 	defer r.Close()
 	for _, fails := range []bool{false, true} {
 		res, err := r.Run(1, sim.Config{Spec: sim.Spec{Scenario: "calm", Clients: 1, Ops: 4}})
@@ -124,7 +124,7 @@ func TestHangInOrphansEnds(t *testing.T) {
 
 // A build with -cover writes its counters when it exits, which a process that is killed never does.
 func TestCloseLetsTheWorkerExit(t *testing.T) {
-	r := worker.NewRunner(sweep.Isolate(core.Default, "-test.run=^"+t.Name()+"$"))
+	r := worker.NewRunner(session.Isolate(core.Default, "-test.run=^"+t.Name()+"$"))
 	_, err := r.Run(1, sim.Config{Spec: shortRun})
 	require.NoError(t, err)
 	process := r.Command()

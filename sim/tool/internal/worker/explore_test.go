@@ -21,7 +21,7 @@ import (
 	"ticketing/sim/property"
 	"ticketing/sim/tool/explore"
 	"ticketing/sim/tool/internal/worker"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // exploreIsolated searches a scope in a worker process, which is the test t.
@@ -30,7 +30,7 @@ func exploreIsolated(t *testing.T, a *adapter.Adapter, o explore.Options) explor
 	*worker.SimulatorCPU = 500 * time.Millisecond // The worker process runs this line too, and then stays in Isolate.
 	defer func() { *worker.SimulatorCPU = usual }()
 
-	r := worker.NewRunner(sweep.Isolate(a, "-test.run=^"+t.Name()+"$"))
+	r := worker.NewRunner(session.Isolate(a, "-test.run=^"+t.Name()+"$"))
 	defer r.Close()
 	report, err := r.Explore(sim.Spec{Scenario: "handshake"}, o)
 	require.NoError(t, err)

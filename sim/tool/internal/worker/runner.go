@@ -17,16 +17,18 @@
 //
 // Sandboxed clients need no worker process. They run as WebAssembly or as child processes, with their own limits.
 //
-// Most code uses this package through package sweep, which decides which seeds to run.
+// Most code uses this package through packages session and sweep.
 package worker
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/internal/stack"
@@ -48,8 +50,10 @@ type Runner struct {
 	onStep func(stepStart)     // called at the start of every step
 }
 
-// NewRunner returns a Runner for adapter a. The worker process is started on first use.
+// NewRunner returns a Runner for adapter a, or for this module's client core if a is nil. The worker process is started
+// on first use.
 func NewRunner(a *adapter.Adapter) *Runner {
+	a = cmp.Or(a, core.Default)
 	return &Runner{Adapter: a, local: sim.NewRunner(a), process: newProcess(a)}
 }
 

@@ -12,7 +12,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/tool/internal/worker"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // A starved client cannot start, because the host has no file descriptors left.
@@ -23,7 +23,7 @@ func (starved) Start(trace.Time, *adapter.Setup) error { return syscall.EMFILE }
 func TestLimitInAWorkerProcessIsAnError(t *testing.T) {
 	a := *core.Default
 	a.New = func() adapter.Client { return starved{core.Default.New()} }
-	r := worker.NewRunner(sweep.Isolate(&a, "-test.run=^"+t.Name()+"$"))
+	r := worker.NewRunner(session.Isolate(&a, "-test.run=^"+t.Name()+"$"))
 	defer r.Close()
 
 	_, err := r.Run(1, sim.Config{})

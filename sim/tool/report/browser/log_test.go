@@ -10,7 +10,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // chatty is a client that logs a line with markup in every step.
@@ -28,7 +28,7 @@ func (c *chatty) TakeLog() []string {
 func TestLog(t *testing.T) {
 	a := *faulty
 	a.New = func() adapter.Client { return &chatty{Client: faulty.New()} }
-	s := sweep.NewSession(&a)
+	s := session.New(&a)
 	var res sim.Result
 	seedtest.Find(t, 1000, "fails after 100 steps", func(seed uint64) bool {
 		res, _ = s.Run(seed, sim.Config{Spec: sim.Spec{Scenario: "swarm", Ops: 40, Clients: 1}, FailFast: true})

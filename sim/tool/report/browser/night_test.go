@@ -13,6 +13,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -79,7 +80,7 @@ func night(t *testing.T) *report.Report {
 	total, err := sweep.Run(context.Background(), sweep.Options{Seeds: sweep.Range{To: 1000},
 		Workers: 1, Adapter: faulty})
 	require.NoError(t, err)
-	s := sweep.NewSession(faulty)
+	s := session.New(faulty)
 	for i := range total.Findings {
 		f := &total.Findings[i]
 		file, _, err := replay.Record(s, f.Example.Seed, sim.Config{Spec: sim.Spec{Scenario: f.Example.Scenario}})
@@ -87,7 +88,7 @@ func night(t *testing.T) *report.Report {
 		f.ReplayFile = filepath.Join(t.TempDir(), "a.replay")
 		require.NoError(t, file.Save(f.ReplayFile))
 	}
-	earlier := sweep.Finding{ID: "busy", Replay: sweep.NotReproduced, ReplayFile: "a.replay"}
+	earlier := sweep.Finding{ID: "busy", Replay: session.NotReproduced, ReplayFile: "a.replay"}
 	earlier.Example = total.Findings[0].Example
 	r := &report.Report{
 		Totals: totals(total), Findings: sweep.Ranked(append(total.Findings, earlier)),

@@ -19,7 +19,7 @@ import (
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/report/timeline"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // buggy is a client that reports NotSent instead of Indeterminate.
@@ -45,7 +45,7 @@ var faulty = core.New(func(o demux.Options) (demux.Core, error) {
 
 // failure returns the page of a run that violates ends-sent. The run is long enough to have filters.
 func failure(t testing.TB, scenario string) *report.Run {
-	s := sweep.NewSession(faulty)
+	s := session.New(faulty)
 	r := explain(t, s, failingRun(t, s, scenario))
 	r.Timeline.Run.Command = "ticketsim run 1"
 	return r
@@ -53,7 +53,7 @@ func failure(t testing.TB, scenario string) *report.Run {
 
 // shrunkFailure is like failure, but returns the page of the shrunk run.
 func shrunkFailure(t testing.TB, scenario string) *report.Run {
-	s := sweep.NewSession(faulty)
+	s := session.New(faulty)
 	short, _, err := s.Shrink(context.Background(), failingRun(t, s, scenario))
 	require.NoError(t, err)
 	r := explain(t, s, short.File)
@@ -61,7 +61,7 @@ func shrunkFailure(t testing.TB, scenario string) *report.Run {
 	return r
 }
 
-func failingRun(t testing.TB, s *sweep.Session, scenario string) (file *replay.File) {
+func failingRun(t testing.TB, s *session.Session, scenario string) (file *replay.File) {
 	config := sim.Config{Spec: sim.Spec{Scenario: scenario, Clients: 2, Keys: 2, Ops: 40}}
 	seedtest.Find(t, 10_000, "violates ends-sent between steps 150 and 300", func(seed uint64) bool {
 		recorded, res, err := replay.Record(s, seed, config)
@@ -91,7 +91,7 @@ const labelsOnLanes = `[...document.querySelectorAll('.diagram :is(.message, .di
 
 // Long tokens and connection IDs are shortened, and messages have their labels between the clients and the nodes.
 func TestLabelsCoverNoLane(t *testing.T) {
-	s := sweep.NewSession(nil)
+	s := session.New(nil)
 	var r *report.Run
 	seedtest.Find(t, 1000, "makes client 2 read a reply", func(seed uint64) (reads bool) {
 		file, _, err := replay.Record(s, seed, sim.Config{
@@ -156,7 +156,7 @@ func (l *late) Step(now demux.Time, in *demux.Input) []demux.Effect {
 
 // The page of a long run opens on what led to the failure, below a plot of all operations.
 func TestLongRun(t *testing.T) {
-	s := sweep.NewSession(core.New(func(o demux.Options) (demux.Core, error) {
+	s := session.New(core.New(func(o demux.Options) (demux.Core, error) {
 		core, err := demux.New(o)
 		return &late{buggy: buggy{core}}, err
 	}))
@@ -244,7 +244,7 @@ func TestFilterStepAndLink(t *testing.T) {
 
 // TestHistory opens Porcupine's visualization, which is embedded in the page.
 func TestHistory(t *testing.T) {
-	s := sweep.NewSession(nil)
+	s := session.New(nil)
 	file, _, err := replay.Record(s, 0, sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: 32}})
 	require.NoError(t, err)
 	p := open(t, render(t, explain(t, s, file)), 1440, 900, "light")
@@ -299,7 +299,7 @@ func TestHostileStringsStayText(t *testing.T) {
 	require.Zero(t, eval[int](p, `document.querySelectorAll('img').length`))
 }
 
-func explain(t testing.TB, s *sweep.Session, f *replay.File) *report.Run {
+func explain(t testing.TB, s *session.Session, f *replay.File) *report.Run {
 	r, err := report.Explain(s, f)
 	require.NoError(t, err)
 	return r

@@ -1,4 +1,4 @@
-package sweep
+package session
 
 import (
 	"errors"
@@ -156,6 +156,7 @@ func (s *Session) fuzz(f *replay.File, own replay.Recording) (Replayed, error) {
 const (
 	fuzzedRunsMax     = 1000
 	fuzzedRunsMin     = 30      // minimum even for slow clients, unless the runs are long
+	fuzzedCrashesMax  = 5       // runs that crash or hang
 	fuzzedDivisor     = 10      // fuzzing budget = shrink budget / fuzzedDivisor (about a second for the core)
 	recordableSteps   = 100_000 // runs up to this length always fit in a replay file
 	fuzzedStepsMargin = 1000    // a run's step limit is twice the recorded length plus this margin
@@ -264,7 +265,7 @@ func (x *search) failsFile(res *sim.Result) bool {
 
 // hasBudget reports whether the search is still within its crash, run and step limits.
 func (x *search) hasBudget() bool {
-	if x.crashes == crashesMax { // Each crash can take seconds.
+	if x.crashes == fuzzedCrashesMax { // Each crash can take seconds.
 		return false
 	}
 

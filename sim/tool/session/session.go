@@ -1,4 +1,8 @@
-package sweep
+// Package session runs, replays and shrinks individual simulations, and checks that they are deterministic.
+//
+// A [Session] reports a panic of the client as a failing result. [Isolate] moves the client into worker processes, so
+// that sessions and sweeps also survive its crashes and hangs. To run many seeds, use package sweep.
+package session
 
 import (
 	"cmp"
@@ -12,7 +16,6 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
-	"ticketing/sim/adapter/core"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/explore"
@@ -89,21 +92,20 @@ type Session struct {
 	runner *worker.Runner
 }
 
-// NewSession returns a Session that runs clients from adapter a, or this module's client core if a is nil.
-func NewSession(a *adapter.Adapter) *Session {
-	return &Session{runner: worker.NewRunner(cmp.Or(a, core.Default))}
-}
+// New returns a Session that runs clients from adapter a, or this module's client core if a is nil.
+func New(a *adapter.Adapter) *Session { return On(worker.NewRunner(a), "") }
 
-// fresh returns a new session with the same client and known list, which s's earlier runs cannot affect.
-func (s *Session) fresh() *Session {
-	return &Session{Known: s.Known, runner: worker.NewRunner(s.runner.Adapter)}
-}
+// On returns a Session that uses an existing runner. Package sweep runs its batches of seeds that way.
+func On(r *worker.Runner, known spec.Known) *Session { return &Session{Known: known, runner: r} }
+
+// Fresh returns a new session with the same client and known list, which s's earlier runs cannot affect.
+func (s *Session) Fresh() *Session { return On(worker.NewRunner(s.runner.Adapter), s.Known) }
+
+// Adapter returns the session's client. The caller must not modify it.
+func (s *Session) Adapter() *adapter.Adapter { return s.runner.Adapter }
 
 // Close stops the worker process and releases the clients' resources. A later run recreates them.
 func (s *Session) Close() error { return s.runner.Close() }
-
-// slowdown returns how many times slower the session's client is than the core.
-func (s *Session) slowdown() int { return max(1, s.runner.Adapter.Cost) }
 
 // shrinkSteps returns the step budget for one Shrink call, before scaling for the client's speed.
 func (s *Session) shrinkSteps() int { return cmp.Or(s.runner.Adapter.ShrinkSteps, defaultShrinkSteps) }
@@ -111,7 +113,7 @@ func (s *Session) shrinkSteps() int { return cmp.Or(s.runner.Adapter.ShrinkSteps
 // budget scales down a step budget for a slow client, so that shrinking or fuzzing takes about as long as it does with
 // the client core. The per-step slowdown overstates the difference, since setup dominates the core's run time, so we
 // divide by slowdown/4.
-func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.slowdown()/4)) }
+func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.runner.Adapter.Cost/4)) }
 
 // Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid or the run reaches a
 // host.Limit. Panics, crashes and untestable clients are reported as failing results.

@@ -1,4 +1,4 @@
-package sweep
+package spec
 
 import (
 	"testing"
@@ -21,7 +21,5 @@ func TestParseNumber(t *testing.T) {
 		_, err := ParseNumber(bad)
 		require.Error(t, err, bad)
 	}
-	var r Range
-	require.NoError(t, r.UnmarshalText([]byte("10,000..1e6")))
-	require.Equal(t, Range{From: 10_000, To: 1_000_000}, r)
+
 }

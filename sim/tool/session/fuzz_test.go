@@ -1,4 +1,4 @@
-package sweep_test
+package session_test
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // A byteSource draws from the input of the fuzzer, and draws 0 once that is used up. Fewer or smaller bytes thus
@@ -27,7 +27,7 @@ func (a *byteSource) Choose(_ choice.Label, n int) int {
 // FuzzSimulation lets code coverage guide the draws. A failure prints a replay file: save it and inspect it with
 // "ticketsim run FILE --shrink".
 func FuzzSimulation(f *testing.F) {
-	s := sweep.NewSession(nil)
+	s := session.New(nil)
 	var random choice.Generator
 	for seed := range uint64(8) {
 		random.Reset(seed)

@@ -1,4 +1,4 @@
-package sweep_test
+package session_test
 
 import (
 	"context"
@@ -18,11 +18,22 @@ import (
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report/timeline"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
+var newBuggyCore = demuxtest.New(demuxtest.BusyForTimedOut)
+
+var buggy = core.New(newBuggyCore)
+
+func mustReplay(t *testing.T, s *session.Session, f *replay.File) session.Replayed {
+	r, err := s.Replay(f, false)
+	require.NoError(t, err)
+	return r
+}
+
 // record returns the recording and the result of one seed.
-func record(t *testing.T, s *sweep.Session, seed uint64, spec sim.Spec) (*replay.File, sim.Result) {
+func record(t *testing.T, s *session.Session, seed uint64, spec sim.Spec) (*replay.File, sim.Result) {
 	file, res, err := replay.Record(s, seed, sim.Config{Spec: spec})
 	require.NoError(t, err)
 	return file, res
@@ -32,7 +43,7 @@ func record(t *testing.T, s *sweep.Session, seed uint64, spec sim.Spec) (*replay
 var contended = sim.Spec{Scenario: "capacity", Callers: 8, Keys: 1, Ops: 64}
 
 // failing records a run that fails on s, late enough to leave something to shrink.
-func failing(t *testing.T, s *sweep.Session) (file *replay.File) {
+func failing(t *testing.T, s *session.Session) (file *replay.File) {
 	seedtest.Find(t, 1000, "fails after step 100", func(seed uint64) bool {
 		file, _ = record(t, s, seed, contended)
 		return file.Verdict == sim.Violation && file.Step > 100
@@ -41,10 +52,10 @@ func failing(t *testing.T, s *sweep.Session) (file *replay.File) {
 }
 
 // frugal returns a session that spends few steps on shrinking and on fuzzed runs.
-func frugal(a *adapter.Adapter) *sweep.Session {
+func frugal(a *adapter.Adapter) *session.Session {
 	slow := *a
 	slow.Cost = 100
-	return sweep.NewSession(&slow)
+	return session.New(&slow)
 }
 
 func TestFailureIsShrunkAndExplained(t *testing.T) {
@@ -63,7 +74,7 @@ func TestFailureIsShrunkAndExplained(t *testing.T) {
 	cancel()
 	same, end, err := s.Shrink(canceled, long)
 	require.NoError(t, err)
-	require.Equal(t, sweep.Interrupted, end)
+	require.Equal(t, session.Interrupted, end)
 	require.Equal(t, long.Step, same.File.Step)
 }
 
@@ -82,7 +93,7 @@ func TestShrinkKeepsTheOriginalIfTheShorterRunPassesAlone(t *testing.T) {
 		}
 		return effects
 	}))
-	s := frugal(sweep.Isolate(leaky, "-test.run=^"+t.Name()+"$"))
+	s := frugal(session.Isolate(leaky, "-test.run=^"+t.Name()+"$"))
 	defer s.Close()
 
 	seedtest.Find(t, 100, "shrinks to a run that passes alone", func(seed uint64) bool {
@@ -94,12 +105,12 @@ func TestShrinkKeepsTheOriginalIfTheShorterRunPassesAlone(t *testing.T) {
 		s.Close()
 		run, end, err := s.Shrink(t.Context(), long)
 		require.NoError(t, err)
-		return end == sweep.Unconfirmed && slices.Equal(long.Draws, run.File.Draws)
+		return end == session.Unconfirmed && slices.Equal(long.Draws, run.File.Draws)
 	})
 }
 
 func TestShrinkRejectsPassingRun(t *testing.T) {
-	s := sweep.NewSession(nil)
+	s := session.New(nil)
 	file, _ := record(t, s, 1, contended)
 	_, _, err := s.Shrink(context.Background(), file)
 	require.EqualError(t, err, "the run passes, so there is nothing to shrink")
@@ -109,27 +120,27 @@ func TestReplayStates(t *testing.T) {
 	correct, buggy := frugal(core.Default), frugal(buggy)
 	bad := failing(t, buggy)
 	good, _ := record(t, correct, bad.Seed, contended)
-	require.Equal(t, sweep.StillFails, sweep.MustReplay(t, buggy, bad).State)
-	require.Equal(t, sweep.NotReproduced, sweep.MustReplay(t, correct, bad).State)
-	require.Equal(t, sweep.Passes, sweep.MustReplay(t, correct, good).State)
-	require.Equal(t, sweep.FailsDifferently, sweep.MustReplay(t, buggy, good).State)
+	require.Equal(t, session.StillFails, mustReplay(t, buggy, bad).State)
+	require.Equal(t, session.NotReproduced, mustReplay(t, correct, bad).State)
+	require.Equal(t, session.Passes, mustReplay(t, correct, good).State)
+	require.Equal(t, session.FailsDifferently, mustReplay(t, buggy, good).State)
 
 	var file *replay.File
 	seedtest.Find(t, 1000, "breaks an assumption", func(seed uint64) bool {
 		file, _ = record(t, correct, seed, sim.Spec{Scenario: "token-from-backup"})
 		return file.Verdict == sim.Assumption
 	})
-	require.Equal(t, sweep.Passes, sweep.MustReplay(t, correct, file).State,
+	require.Equal(t, session.Passes, mustReplay(t, correct, file).State,
 		"the scenario breaks this assumption on purpose")
 
 	other := *bad
 	other.Symptom = "another one"
-	require.Equal(t, sweep.FailsDifferently, sweep.MustReplay(t, buggy, &other).State)
+	require.Equal(t, session.FailsDifferently, mustReplay(t, buggy, &other).State)
 }
 
 // usuallyFails reports whether nearly every run with the scenario settings of file fails like file, and about as soon.
 // Any sound search then finds the failure, whichever random numbers it uses.
-func usuallyFails(t *testing.T, s *sweep.Session, file *replay.File) bool {
+func usuallyFails(t *testing.T, s *session.Session, file *replay.File) bool {
 	var branch choice.Branch
 	c := sim.Config{Spec: file.Spec, Source: &branch, StepsMax: 2 * file.Step, FailFast: true}
 	for i := range uint64(10) {
@@ -156,10 +167,10 @@ func TestFuzzedRunsFindBugThatHasMoved(t *testing.T) {
 		return file.Verdict == sim.Violation && own.Result.Verdict == sim.Pass && usuallyFails(t, buggy, file)
 	})
 
-	r := sweep.MustReplay(t, buggy, file)
-	require.Equal(t, sweep.StillFails, r.State)
+	r := mustReplay(t, buggy, file)
+	require.Equal(t, session.StillFails, r.State)
 	require.Equal(t, file.Property, r.Result.Property)
-	require.Equal(t, r, sweep.MustReplay(t, buggy, file), "the fuzzed runs are the same every time")
+	require.Equal(t, r, mustReplay(t, buggy, file), "the fuzzed runs are the same every time")
 	again, err := r.File.Replay(buggy, sim.Config{})
 	require.NoError(t, err)
 	require.NoError(t, again.Diverged)
@@ -167,8 +178,8 @@ func TestFuzzedRunsFindBugThatHasMoved(t *testing.T) {
 
 	other := *file
 	other.Symptom = "another-one"
-	r = sweep.MustReplay(t, buggy, &other)
-	require.Equal(t, sweep.NotReproduced, r.State, "a fuzzed run counts only with the ID of the file")
+	r = mustReplay(t, buggy, &other)
+	require.Equal(t, session.NotReproduced, r.State, "a fuzzed run counts only with the ID of the file")
 	require.Regexp(t, `^none of \d+ fuzzed runs fails with its ID, but some fail in another way`, r.Why)
 	require.True(t, r.Fails())
 	require.True(t, slices.ContainsFunc(r.Others, func(o replay.Recording) bool {
@@ -176,11 +187,11 @@ func TestFuzzedRunsFindBugThatHasMoved(t *testing.T) {
 	}))
 
 	other.Verdict, other.Property = sim.Pass, ""
-	require.Equal(t, sweep.FailsDifferently, sweep.MustReplay(t, buggy, &other).State, "this file has no property")
+	require.Equal(t, session.FailsDifferently, mustReplay(t, buggy, &other).State, "this file has no property")
 
 	file.Draws = slices.Insert(file.Draws, 0, choice.Draw{Name: "scenario.gone", N: 2, Value: 1})
-	r = sweep.MustReplay(t, correct, file)
-	require.Equal(t, sweep.NotReproduced, r.State)
+	r = mustReplay(t, correct, file)
+	require.Equal(t, session.NotReproduced, r.State)
 	require.Regexp(t, `^none of \d+ fuzzed runs fails; the simulator no longer draws scenario.gone$`, r.Why)
 }
 
@@ -188,15 +199,15 @@ func TestSeedThatPassesIsNotFixed(t *testing.T) {
 	correct, buggy := frugal(core.Default), frugal(buggy)
 	file := failing(t, buggy)
 	file.Seeded, file.Draws = true, nil
-	require.Equal(t, sweep.StillFails, sweep.MustReplay(t, buggy, file).State)
-	require.Equal(t, sweep.NotReproduced, sweep.MustReplay(t, correct, file).State)
+	require.Equal(t, session.StillFails, mustReplay(t, buggy, file).State)
+	require.Equal(t, session.NotReproduced, mustReplay(t, correct, file).State)
 
 	// On another build the seed names another run. Here that is imitated with another seed, which passes.
 	file.Seed = seedtest.Find(t, 1000, "passes despite the bug", func(seed uint64) bool {
 		_, res := record(t, buggy, seed, contended)
 		return res.Verdict == sim.Pass
 	})
-	require.Equal(t, sweep.StillFails, sweep.MustReplay(t, buggy, file).State)
+	require.Equal(t, session.StillFails, mustReplay(t, buggy, file).State)
 }
 
 // buggySimulator returns an adapter that panics while the parameters of a run are drawn, outside any client.
@@ -209,7 +220,7 @@ func buggySimulator() *adapter.Adapter {
 func TestSimulatorPanicIsInternalError(t *testing.T) {
 	o := sweep.Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: sweep.Range{From: 127, To: 128}, Workers: 1}
 	o.Adapter = buggySimulator()
-	total := run(o)
+	total, _ := sweep.Run(t.Context(), o)
 	require.Len(t, total.Findings, 1)
 	require.Equal(t, "simulator-panic", total.Findings[0].Example.Property)
 	require.Equal(t, sim.InternalError, total.Findings[0].Example.Verdict)
@@ -217,7 +228,7 @@ func TestSimulatorPanicIsInternalError(t *testing.T) {
 
 // A panic of the simulator yields a valid replay file, even if the scenario was given as the mix.
 func TestSimulatorPanicIsReplayable(t *testing.T) {
-	s := sweep.NewSession(buggySimulator())
+	s := session.New(buggySimulator())
 	for _, scenario := range []string{"", spec.Mix, "calm"} {
 		file, res, err := replay.Record(s, 1, sim.Config{Spec: sim.Spec{Scenario: scenario}})
 		require.NoError(t, err)
@@ -226,27 +237,27 @@ func TestSimulatorPanicIsReplayable(t *testing.T) {
 
 		again, err := replay.Parse(file.Text())
 		require.NoError(t, err)
-		require.Equal(t, sweep.StillFails, sweep.MustReplay(t, s, again).State)
+		require.Equal(t, session.StillFails, mustReplay(t, s, again).State)
 	}
 }
 
 func TestSessionsOfOtherClients(t *testing.T) {
 	guest := *core.Default
 	guest.Name, guest.Build = "./guest", 1
-	ours, theirs := sweep.NewSession(nil), sweep.NewSession(&guest)
+	ours, theirs := session.New(nil), session.New(&guest)
 	require.NotEqual(t, ours.Build(), theirs.Build())
 
 	file, _ := record(t, theirs, 1, contended)
 	require.Contains(t, string(file.Text()), "\nclient ./guest\n")
-	require.Equal(t, sweep.Passes, sweep.MustReplay(t, theirs, file).State)
-	require.Equal(t, sweep.Unreadable, sweep.MustReplay(t, ours, file).State)
+	require.Equal(t, session.Passes, mustReplay(t, theirs, file).State)
+	require.Equal(t, session.Unreadable, mustReplay(t, ours, file).State)
 }
 
 func TestInvalidConfigIsAnError(t *testing.T) {
 	for _, s := range []sim.Spec{{Scenario: "nonsense"}, {Nodes: 6}, {Client: "full"}} {
-		_, err := sweep.NewSession(nil).Run(1, sim.Config{Spec: s})
+		_, err := session.New(nil).Run(1, sim.Config{Spec: s})
 		require.Error(t, err, "%+v", s)
 	}
-	_, err := sweep.NewSession(&adapter.Adapter{New: core.Default.New}).Run(1, sim.Config{})
+	_, err := session.New(&adapter.Adapter{New: core.Default.New}).Run(1, sim.Config{})
 	require.ErrorContains(t, err, "Traits")
 }

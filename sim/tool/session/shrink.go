@@ -1,4 +1,4 @@
-package sweep
+package session
 
 import (
 	"cmp"
@@ -106,7 +106,7 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short replay.Reco
 
 // replayAlone replays f in a new session. It returns [shrink.ErrPasses] unless the run is exact and fails as recorded.
 func (s *Session) replayAlone(f *replay.File) (replay.Recording, error) {
-	fresh := s.fresh()
+	fresh := s.Fresh()
 	defer fresh.Close()
 	run, err := f.Replay(fresh, sim.Config{})
 	if err == nil && (run.Diverged != nil || !f.Expects(run.Result)) {

@@ -1,4 +1,4 @@
-package sweep_test
+package session_test
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
-	"ticketing/sim/tool/sweep"
+	"ticketing/sim/tool/session"
 )
 
 // A racyGuest is the core with synchronizing points in each step. It panics if, in the step of a release, it is
@@ -53,12 +53,12 @@ func (c *racyGuest) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, e
 	return c.Client.Step(now, in)
 }
 
-func racySession(caller string, functions ...string) *sweep.Session {
+func racySession(caller string, functions ...string) *session.Session {
 	a := *core.Default
 	a.Name, a.Guest = "./racy", true
 	a.ShrinkSteps = 100_000 // for few fuzzed runs
 	a.New = func() sim.Client { return &racyGuest{Client: core.Default.New(), functions: functions, caller: caller} }
-	return sweep.NewSession(&a)
+	return session.New(&a)
 }
 
 func TestPreemptionIsFoundAgainByLocation(t *testing.T) {
@@ -82,15 +82,15 @@ func TestPreemptionIsFoundAgainByLocation(t *testing.T) {
 			return false
 		}
 		// Fuzzed run 3 is the first that ignores the callers. The runs before it can hit the race only by chance.
-		why := sweep.MustReplay(t, renamed, file).Why
+		why := mustReplay(t, renamed, file).Why
 		return why != "" && !strings.Contains(why, "fuzzed run 1 ") && !strings.Contains(why, "fuzzed run 2 ")
 	})
 	require.Regexp(t, `\npreemption \d+ sync lock in step 1 1\ndraws\n`, string(file.Text()))
 	file, err := replay.Parse(file.Text())
 	require.NoError(t, err)
 
-	r := sweep.MustReplay(t, after, file)
-	require.Equal(t, sweep.StillFails, r.State)
+	r := mustReplay(t, after, file)
+	require.Equal(t, session.StillFails, r.State)
 	require.Equal(t, "the recorded run passes, but fuzzed run 1 does not", r.Why)
 	require.Equal(t, file.Step, r.Result.Step)
 	again, err := r.File.Replay(after, sim.Config{})
@@ -98,11 +98,11 @@ func TestPreemptionIsFoundAgainByLocation(t *testing.T) {
 	require.NoError(t, again.Diverged, "the run that was found is an ordinary recording")
 	require.True(t, file.Expects(again.Result))
 
-	r = sweep.MustReplay(t, renamed, file)
-	require.Equal(t, sweep.StillFails, r.State)
+	r = mustReplay(t, renamed, file)
+	require.Equal(t, session.StillFails, r.State)
 	require.Equal(t, file.Step, r.Result.Step)
 
-	r = sweep.MustReplay(t, racySession("step", "send", "lock"), file)
-	require.Equal(t, sweep.NotReproduced, r.State)
+	r = mustReplay(t, racySession("step", "send", "lock"), file)
+	require.Equal(t, session.NotReproduced, r.State)
 	require.Regexp(t, `^none of \d+ fuzzed runs fails$`, r.Why)
 }

@@ -1,4 +1,4 @@
-package sweep_test
+package session_test
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -70,7 +71,7 @@ func TestClientIsBlamed(t *testing.T) {
 				return &unruly{Core: m, bug: bug, counter: new(int)}, err
 			})
 			seeds := sweep.Range{To: 4}
-			total := run(sweep.Options{Spec: shortRun, Seeds: seeds, Workers: 1, Adapter: a})
+			total, _ := sweep.Run(t.Context(), sweep.Options{Spec: shortRun, Seeds: seeds, Workers: 1, Adapter: a})
 			require.NotEmpty(t, total.Findings)
 			for _, f := range total.Findings {
 				require.Equal(t, sim.Violation, f.Example.Verdict)
@@ -78,14 +79,14 @@ func TestClientIsBlamed(t *testing.T) {
 			}
 			found := total.Findings[0].Example
 
-			file, res, err := replay.Record(sweep.NewSession(a), found.Seed, sweep.ConfigOf(&found))
+			file, res, err := replay.Record(session.New(a), found.Seed, session.ConfigOf(&found))
 			require.NoError(t, err)
 			if bug == "keeps Input.Data" { // The run breaks a rule by itself, and only repetitions show the reason.
 				require.Equal(t, "order", found.Property)
 				found.Evidence = found.Evidence[:len(found.Evidence)-1]
 			}
 			require.Equal(t, found.Evidence, res.Evidence)
-			require.Equal(t, sweep.StillFails, sweep.MustReplay(t, sweep.NewSession(a), file).State)
+			require.Equal(t, session.StillFails, mustReplay(t, session.New(a), file).State)
 		})
 	}
 }
@@ -101,14 +102,14 @@ func TestPackageVariableIsFound(t *testing.T) {
 		return &unruly{Core: m, stale: stale}, err
 	})
 	spec := sim.Spec{Scenario: "calm", Ops: 8, Clients: 1}
-	res, err := sweep.NewSession(a).Run(1, sim.Config{Spec: spec, Repeat: true})
+	res, err := session.New(a).Run(1, sim.Config{Spec: spec, Repeat: true})
 	require.NoError(t, err)
 	require.Equal(t, "client-determinism", res.ID())
 	require.Contains(t, res.Evidence[0], "follows other simulations")
 }
 
 func TestSimulatorIsBlamed(t *testing.T) {
-	s := sweep.NewSession(nil)
+	s := session.New(nil)
 	res, err := s.Run(1, sim.Config{Spec: shortRun})
 	require.NoError(t, err)
 	res.Hash++
@@ -123,7 +124,7 @@ func TestSimulatorIsBlamed(t *testing.T) {
 		traits.Cancel = cancel
 		return traits
 	}
-	res, err = sweep.NewSession(&fickle).Run(1, sim.Config{
+	res, err = session.New(&fickle).Run(1, sim.Config{
 		Spec: sim.Spec{Scenario: "cancel-storm"}, Repeat: true, Start: func(*trace.Header) { cancel = false },
 	})
 	require.NoError(t, err)
@@ -133,7 +134,7 @@ func TestSimulatorIsBlamed(t *testing.T) {
 func TestRepeatChangesNothingForCorrectClient(t *testing.T) {
 	slow := *core.Default
 	slow.Cost = 100 // one repetition of each kind
-	s := sweep.NewSession(&slow)
+	s := session.New(&slow)
 	seed := uint64(0)
 	for scenario := range sim.Scenarios {
 		seed++
@@ -148,12 +149,12 @@ func TestRepeatChangesNothingForCorrectClient(t *testing.T) {
 
 // Any earlier seed may have left state in a package variable, and no repetition has to run that seed.
 func TestViolationThatDoesNotRecurIsTheClients(t *testing.T) {
-	s := sweep.NewSession(nil)
+	s := session.New(nil)
 	res, err := s.Run(1, sim.Config{Spec: shortRun})
 	require.NoError(t, err)
 	res.Verdict, res.Property = sim.Violation, "recovers"
 	res, err = s.Reconcile(res, sim.Result{})
 	require.NoError(t, err)
 	require.Equal(t, "client-determinism:only-within-the-sweep", res.ID())
-	require.False(t, sweep.Reproducible(&res))
+	require.False(t, session.Reproducible(&res))
 }
