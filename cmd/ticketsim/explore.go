@@ -269,22 +269,23 @@ func (c *exploreCmd) conclude(t *tool, s *session.Session, x *exploration) error
 
 // explain shrinks, saves and describes a counterexample, just as "ticketsim run" does for a failing seed.
 func (c *exploreCmd) explain(t *tool, s *session.Session, found replay.Recording, x *exploration) error {
-	r := &runReport{File: "counterexample", Build: s.Build(), Command: c.command(x.Scope)}
-	r.Replayed = session.Replayed{State: session.StillFails, Recording: found}
-	run := c.runFlags(x.Scope)
-	err := t.shrink(s, r)
-	if !host.Reached(err) { // Some failures, like crashes, cannot be shrunk, and are shown in full.
-		_, err = run.show(t, s, r)
+	o := outcome{File: "counterexample", Build: s.Build(), Command: c.command(x.Scope)}
+	o.Replayed = session.Replayed{State: session.StillFails, Recording: found}
+	o, err := t.shrink(s, o)
+	if host.Reached(err) { // Some failures, like crashes, cannot be shrunk, and are shown in full.
+		return err
 	}
+	run := c.runFlags(x.Scope)
+	r, _, err := run.show(t, s, o)
 	if err != nil {
 		return err
 	}
 
 	if run.Record != "" {
-		err = r.record(s, run.Record, c.replacesRecord(x.Scope))
+		r.Command, err = r.record(s, run.Record, c.replacesRecord(x.Scope))
 	}
 	var text strings.Builder
-	err = errors.Join(err, run.writePage(s, r), r.printDetails(&text))
+	err = errors.Join(err, run.writePage(s, &r.outcome), r.printDetails(&text))
 	x.Counterexample, x.Command = text.String(), r.Command
 	return err
 }

@@ -67,51 +67,55 @@ func (c *runCmd) Run(t *tool) error {
 		return c.runDirectory(t)
 	}
 
-	r := &runReport{timeline: &timeline.Timeline{}, traced: c.Trace}
-	err := c.runOne(t, r)
+	o, err := c.runOne(t)
 	if c.Bisect {
-		return bisectError(r, err)
+		return bisectError(&o, err)
 	}
 	return err
 }
 
-// runOne runs a single seed or replay file, fills in r and prints it.
-func (c *runCmd) runOne(t *tool, r *runReport) error {
+// runOne runs a single seed or replay file and prints it. It returns the outcome, as far as it is known.
+func (c *runCmd) runOne(t *tool) (outcome, error) {
 	if err := t.checkOutputs(append(strings.Fields(c.Driver), c.Target, string(c.Client)),
 		outputFlag{flag: "--record", name: c.Record, isNew: true},
 		outputFlag{flag: "--history", name: c.History},
 		outputFlag{flag: "--html", name: c.HTML},
 	); err != nil {
-		return err
+		return outcome{}, err
 	}
 
-	s, err := c.decide(t, r)
+	s, decided, err := c.decide(t)
 	if err != nil {
-		return err
+		return decided, err
 	}
 	defer s.Close()
-	r.Build = s.Build()
-	if c.Stacks && r.Replayed.File.Client == "" {
-		return errNoStacks
+	if c.Stacks && decided.Replayed.File.Client == "" {
+		return decided, errNoStacks
 	}
 
-	if err := c.examine(t, s, r); host.Reached(err) {
-		return errors.Join(replayError(&r.Replayed), err) // A limit does not undo a violation that was observed.
-	} else if err != nil {
-		return err
+	r, err := c.examine(t, s, decided)
+	if host.Reached(err) {
+		err = errors.Join(replayError(&r.Replayed), err) // A limit does not undo a violation that was observed.
+	}
+	if err != nil {
+		return r.outcome, err
 	}
 	err = context.Cause(t.ctx)
 	if !c.Bisect || r.State.Fails() { // When bisecting, ignore unrelated failures found by fuzzing.
 		err = errors.Join(replayError(&r.Replayed), err)
 	}
+	return r.outcome, errors.Join(err, c.write(t, s, r))
+}
 
+// write saves the files that the flags ask for, and prints r.
+func (c *runCmd) write(t *tool, s *session.Session, r runReport) (err error) {
 	if c.Record != "" {
-		err = errors.Join(err, r.record(s, c.Record, false))
+		r.Command, err = r.record(s, c.Record, false)
 		if r.Replayed.File.Seeded {
 			fmt.Fprintln(t.stderr, "ticketsim: --record:", seedOnlyText(r.Replayed.File))
 		}
 	}
-	err = errors.Join(err, c.writeHistory(r.history), c.writePage(s, r))
+	err = errors.Join(err, c.writeHistory(r.history), c.writePage(s, &r.outcome))
 
 	if c.JSON {
 		return errors.Join(err, r.writeJSON(t.out))
@@ -131,11 +135,13 @@ func seedOnlyText(f *replay.File) string {
 	return reason + ", so the file stores only its seed, which is valid only for this code"
 }
 
-// examine repeats the run in r if it comes from a seed, applies --shrink, and collects the events to display.
-func (c *runCmd) examine(t *tool, s *session.Session, r *runReport) error {
-	if r.File == "" {
-		if err := c.runAgain(t, s, r); err != nil {
-			return err
+// examine repeats o's run if it comes from a seed, applies --shrink, and collects the events to display. After an
+// error, the report holds the latest outcome.
+func (c *runCmd) examine(t *tool, s *session.Session, o outcome) (r runReport, err error) {
+	r = runReport{outcome: o}
+	if o.File == "" {
+		if r, err = c.runAgain(t, s, o); err != nil {
+			return r, err
 		}
 	}
 
@@ -145,58 +151,60 @@ func (c *runCmd) examine(t *tool, s *session.Session, r *runReport) error {
 		fmt.Fprintln(t.stderr, "ticketsim: --shrink: a run that crashes or hangs is shown in full")
 	default:
 		s.ShrinkEffort = int(c.ShrinkEffort)
-		if err := t.shrink(s, r); err != nil {
-			return fmt.Errorf("--shrink: %w", err)
+		shrunk, err := t.shrink(s, r.outcome)
+		if err != nil {
+			return r, fmt.Errorf("--shrink: %w", err)
 		}
-		r.Command += c.shrinkFlag()
+		shrunk.Command += c.shrinkFlag()
+		r = runReport{outcome: shrunk}
 	}
 
-	if r.isShown || !c.mustShow(s, r) {
-		return nil
+	if r.timeline != nil || !c.mustShow(s, &r.outcome) {
+		return r, nil
 	}
-	_, err := c.show(t, s, r)
-	return err
+	r, _, err = c.show(t, s, r.outcome)
+	return r, err
 }
 
-// runAgain simulates the seed in r a second time, and compares the two runs. The first run told us how long the run is
-// and where it fails, so the second can also record the draws or collect the events.
-func (c *runCmd) runAgain(t *tool, s *session.Session, r *runReport) (err error) {
-	first := r.Result
+// runAgain simulates o's seed a second time, and compares the two runs. The first run told us how long the run is and
+// where it fails, so the second can also record the draws or collect the events.
+func (c *runCmd) runAgain(t *tool, s *session.Session, o outcome) (r runReport, err error) {
+	first := o.Result
 	isCutOff := first.Property == property.AdapterError // A recording would be incomplete.
 	needsDraws := c.Record != "" || c.Shrink
 
+	r = runReport{outcome: o}
 	var second replay.Recording
 	switch {
 	case isCutOff, property.NeedsRepeat(first.Property):
-		return nil
-	case !needsDraws && c.mustShow(s, r):
-		second, err = c.show(t, s, r)
+		return r, nil
+	case !needsDraws && c.mustShow(s, &o):
+		r, second, err = c.show(t, s, o)
 	case needsDraws || first.Steps <= timeline.StepsMax:
 		p := t.begin(work{activity: "recording the simulation"})
 		second.File, second.Result, err = replay.Record(s, first.Seed, sim.Config{Spec: first.Spec})
 		p.end()
 	default: // The run is long and passes, and a second one would only double the wait.
-		return nil
+		return r, nil
 	}
 	if err != nil {
-		return err
+		return r, err
 	}
 	if first.SameRun(&second.Result) {
 		r.Recording = second
-		return nil
+		return r, nil
 	}
 
 	// Neither result can be trusted on its own. Investigate in a new worker process, because the client may differ only
 	// in a process's first run, as with a sync.Once.
 	if err := s.Close(); err != nil {
-		return err
+		return r, err
 	}
 	res, err := s.Reconcile(first, second.Result)
 	if res.ID() != second.Result.ID() {
 		second = replay.Recording{Result: res, File: replay.OfSeed(&res)}
 	}
-	r.setSeedRun(second)
-	return err
+	return runReport{outcome: seedOutcome(s, second, o.header)}, err
 }
 
 // shrinkFlag returns the flag to append to a command line to reproduce the same shrunk run.
@@ -207,10 +215,10 @@ func (c *runCmd) shrinkFlag() string {
 	return " --shrink"
 }
 
-// mustShow reports whether the output needs the events or the debug prints of the run in r.
-func (c *runCmd) mustShow(s *session.Session, r *runReport) bool {
+// mustShow reports whether the output needs the events or the debug prints of o's run.
+func (c *runCmd) mustShow(s *session.Session, o *outcome) bool {
 	isRequested := c.Trace || c.Stacks || c.JSON || c.History != "" || c.Record != ""
-	return isRequested || r.File != "" || r.Result.Verdict != sim.Pass || s.HidesRuns()
+	return isRequested || o.File != "" || o.Result.Verdict != sim.Pass || s.HidesRuns()
 }
 
 // writeHistory implements --history.
@@ -224,73 +232,73 @@ func (c *runCmd) writeHistory(h *model.History) error {
 	return nil
 }
 
-// shrink replaces the run in r with a shorter one, and displays its progress. After an error, r is unchanged.
-func (t *tool) shrink(s *session.Session, r *runReport) error {
+// shrink returns o with a shorter run, and displays its progress. After an error, it returns o unchanged.
+func (t *tool) shrink(s *session.Session, o outcome) (outcome, error) {
 	p := t.begin(work{unit: "shrink steps", atMost: true})
 	defer p.end()
 	s.Progress = p.track
-	shrunk, end, err := s.Shrink(t.ctx, r.Replayed.File)
+	shrunk, end, err := s.Shrink(t.ctx, o.Replayed.File)
 	if err != nil {
-		return err
+		return o, err
 	}
 	shrunk.File.Comment = "" // The file's comment describes the original run.
-	r.original, r.Recording, r.shrinkNote = new(r.Result), shrunk, end.Note(s.ShrinkEffort)
-	return nil
+	o.original, o.Recording, o.shrinkNote = new(o.Result), shrunk, end.Note(s.ShrinkEffort)
+	return o, nil
 }
 
-// decide runs the target seed or replay file and stores the outcome in r. It returns the session it used, which the
-// caller must close.
-func (c *runCmd) decide(t *tool, r *runReport) (*session.Session, error) {
+// decide runs the target seed or replay file. It also returns the session it used, which the caller must close.
+func (c *runCmd) decide(t *tool) (*session.Session, outcome, error) {
 	known, err := loadKnown(c.Known)
 	if err != nil {
-		return nil, err
+		return nil, outcome{}, err
 	}
 	if seed, err := spec.ParseNumber(c.Target); err == nil {
-		return c.decideSeed(t, seed, known, r)
+		return c.decideSeed(t, seed, known)
 	}
 	if !reflect.ValueOf(c.simulationFlags).IsZero() {
-		return nil, errors.New("a replay file specifies its own scenario, checks, sizes and faults")
+		return nil, outcome{}, errors.New("a replay file specifies its own scenario, checks, sizes and faults")
 	}
-	r.File = c.Target
 	file, err := c.load(t, c.Target)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%s is neither a seed (a number below 2^64) nor a replay file: %w", c.Target, err)
 	}
 	if err != nil {
-		return nil, err
+		return nil, outcome{}, err
 	}
-	r.loaded = file
 	s, err := t.session(file.Spec, c.clientFlags)
 	if err != nil {
-		return nil, err
+		return nil, outcome{}, err
 	}
 
 	p := t.begin(work{activity: "running the replay file"})
 	defer p.end()
-	if err := c.replay(s, file, known, r); err != nil {
+	o, err := c.replay(s, c.Target, file, known)
+	if err != nil {
 		s.Close()
-		return nil, fmt.Errorf("%s: %w", c.Target, err)
+		return nil, o, fmt.Errorf("%s: %w", c.Target, err)
 	}
-	return s, nil
+	return s, o, nil
 }
 
-// replay runs file, which was loaded from r.File, and stores the outcome and the reproduction command in r.
-func (c *runCmd) replay(s *session.Session, file *replay.File, known spec.Known, r *runReport) error {
+// replay runs a file that was loaded from the given path. After an error, the outcome is [session.Unreadable].
+func (c *runCmd) replay(s *session.Session, path string, file *replay.File, known spec.Known) (outcome, error) {
 	var flags []string
 	for _, arg := range c.Known {
 		flags = append(flags, "--known", arg)
 	}
-	r.Command = report.ReplayCommand(r.File, file.Spec, flags...)
+	o := unreadable(path)
+	o.loaded, o.Command = file, report.ReplayCommand(path, file.Spec, flags...)
+
 	_, s.Known = known.Split([]string{file.ID()}) // A regression test must fail even if its failure is known.
 	replayed, err := s.Replay(file, c.Repeat)
 	if err != nil {
-		return err
+		return o, err
 	}
-	r.Replayed = replayed
-	if r.State == session.Unreadable {
-		return errors.New(r.Why)
+	if o.Replayed = replayed; o.State == session.Unreadable {
+		return o, errors.New(o.Why)
 	}
-	return nil
+	o.Build = s.Build()
+	return o, nil
 }
 
 // load reads a replay file. If the file was recorded with a driver, --driver replaces that driver's command, for
@@ -307,45 +315,46 @@ func (c *runCmd) load(t *tool, name string) (*replay.File, error) {
 	return file, nil
 }
 
-func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known, r *runReport) (*session.Session, error) {
+func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known) (*session.Session, outcome, error) {
 	if c.Bisect {
-		return nil, errors.New("--bisect: a seed is valid for one version of the code; use a replay file from --record")
+		return nil, outcome{}, errors.New(
+			"--bisect: a seed is valid for one version of the code; use a replay file from --record")
 	}
 	spec, err := c.spec()
 	if err != nil {
-		return nil, err
+		return nil, outcome{}, err
 	}
 	if err := c.checkApplicable(t, spec); err != nil {
-		return nil, err
+		return nil, outcome{}, err
 	}
 	s, err := t.session(spec, c.clientFlags)
 	if err != nil {
-		return nil, err
+		return nil, outcome{}, err
 	}
 	s.Known = known
 
 	p := t.begin(work{activity: "running the simulation"})
 	defer p.end()
-	res, err := s.Run(seed, sim.Config{Spec: spec, FailFast: true, Repeat: c.Repeat, Start: func(h *trace.Header) {
-		r.timeline.Run.Parameters = h.Parameters
-	}})
+	var header trace.Header
+	res, err := s.Run(seed, sim.Config{
+		Spec: spec, FailFast: true, Repeat: c.Repeat, Start: func(h *trace.Header) { header = *h },
+	})
 	if err = cmp.Or(err, session.Untestable(&res)); err != nil {
 		s.Close()
-		return nil, err
+		return nil, outcome{}, err
 	}
-	r.setSeedRun(replay.Recording{Result: res, File: replay.OfSeed(&res)})
-	return s, nil
+	return s, seedOutcome(s, replay.Recording{Result: res, File: replay.OfSeed(&res)}, header), nil
 }
 
-// show replays the run that will appear in the report and collects the events to display. Although a command may run
-// many simulations, only this replay shows debug output and stops at breakpoints. It returns the replay, which can
-// differ from the run in r if the client is nondeterministic.
-func (c *runCmd) show(t *tool, s *session.Session, r *runReport) (replay.Recording, error) {
-	file := r.Replayed.File
+// show replays o's run and collects the events to display. Although a command may run many simulations, only this
+// replay shows debug output and stops at breakpoints. It also returns the replay, which can differ from o's run if the
+// client is nondeterministic.
+func (c *runCmd) show(t *tool, s *session.Session, o outcome) (r runReport, again replay.Recording, err error) {
+	file := o.Replayed.File
 	// Honor --repeat, because a print or breakpoint may be in code that only repetitions reach, such as CopyFrom.
-	config := sim.Config{Repeat: c.Repeat && s.HidesRuns()}
+	config := sim.Config{Repeat: c.Repeat && s.HidesRuns(), Start: func(h *trace.Header) { o.header = *h }}
 	if file.Seeded && c.History == "" && file.Verdict == sim.Pass { // A failure may depend on any earlier event.
-		config.EventsFrom = max(0, r.Result.Steps-timeline.StepsMax)
+		config.EventsFrom = max(0, o.Result.Steps-timeline.StepsMax)
 	}
 
 	recorder := timeline.NewRecorder(file)
@@ -357,25 +366,20 @@ func (c *runCmd) show(t *tool, s *session.Session, r *runReport) (replay.Recordi
 			t.showPrint(line)
 		}
 	}
-	again, err := file.Replay(s.Showing(onPrint), recorder.Config(config))
-	if err != nil {
-		return again, err
+	if again, err = file.Replay(s.Showing(onPrint), recorder.Config(config)); err != nil {
+		return runReport{outcome: o}, again, err
 	}
-	r.setShownRun(again)
+
+	r = runReport{outcome: o.withRepetition(again), traced: c.Trace}
 	r.timeline = recorder.Timeline(&r.Result)
 	r.history = recorder.History()
 	if c.Stacks {
 		r.timeline.Stacks, err = stacksAt(s, file, &r.Result)
 	}
-
-	r.stream, r.shown = nil, nil
-	switch {
-	case c.Trace && (r.timeline.Run.Excerpt != nil || r.timeline.Run.LogDropped > 0):
+	if c.Trace && (r.timeline.Run.Excerpt != nil || r.timeline.Run.LogDropped > 0) {
 		r.stream = func(show func(timeline.Event)) error { return streamTrace(s, file, show) }
-	case c.Trace:
-		r.shown = r.timeline.Select(func(*timeline.Event) bool { return true })
 	}
-	return again, err
+	return r, again, err
 }
 
 // streamTrace replays file and passes every event and debug print to show.

@@ -43,8 +43,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 		}
 		p.update(uint64(i), uint64(len(files)), fmt.Sprintf("%d still fail", states[session.StillFails]))
 
-		r := runReport{File: file, Replayed: session.Replayed{State: session.Unreadable}}
-		err := c.replayFile(t, known, &r)
+		r, err := c.replayFile(t, file, known)
 		if isHostLimit(err) {
 			if r.Command != "" { // Otherwise the client did not even start.
 				err = errors.Join(err, limitHint(r.Command))
@@ -86,24 +85,24 @@ func (c *runCmd) runDirectory(t *tool) error {
 	return errors.Join(exitWith(status, "%s", summary), context.Cause(t.ctx))
 }
 
-// replayFile replays r.File and fills in r.
-func (c *runCmd) replayFile(t *tool, known spec.Known, r *runReport) error {
-	file, err := c.load(t, r.File)
+// replayFile loads and replays the file at the given path.
+func (c *runCmd) replayFile(t *tool, path string, known spec.Known) (outcome, error) {
+	file, err := c.load(t, path)
 	if err != nil {
-		return err
+		return unreadable(path), err
 	}
 	s, err := t.session(file.Spec, c.clientFlags)
 	if err != nil {
-		return err
+		return unreadable(path), err
 	}
 	defer s.Close()
 
-	if err := c.replay(s, file, known, r); err != nil {
-		return err
+	o, err := c.replay(s, path, file, known)
+	if err != nil {
+		return o, err
 	}
-	r.Build = s.Build()
 	if s.HidesRuns() {
-		_, err = r.Replayed.File.Replay(s.Showing(t.showPrint), sim.Config{}) // The outcome is already known.
+		_, err = o.Replayed.File.Replay(s.Showing(t.showPrint), sim.Config{}) // The outcome is already known.
 	}
-	return errors.Join(replayError(&r.Replayed), err)
+	return o, errors.Join(replayError(&o.Replayed), err)
 }

@@ -21,44 +21,53 @@ import (
 	"ticketing/sim/tool/session"
 )
 
-// A runReport is the result of "ticketsim run" for one seed or replay file.
-type runReport struct {
+// An outcome is the verdict on one seed or replay file, and the run that shows it.
+type outcome struct {
 	File string `json:"file,omitempty"` // name of the replay file; empty for a seed
 	session.Replayed
 	Build   sim.Hash `json:"build,omitempty"` // build that produced this result
 	Command string   `json:"command"`         // command line that reproduces the run
 
 	loaded     *replay.File // the contents of File
-	traced     bool         // whether --trace is set
-	isShown    bool         // whether runCmd.show has collected the events of the current run
-	timeline   *timeline.Timeline
-	history    *model.History
-	shown      []*timeline.Event                     // the events to print with --trace
-	stream     func(show func(timeline.Event)) error // replays a trace too long to keep in memory; may be nil
-	original   *sim.Result                           // the run before shrinking; nil without --shrink
-	shrinkNote string                                // why a shorter run may still exist; may be empty
+	header     trace.Header // of the run; for a replay file, it is set once the run was shown
+	original   *sim.Result  // the run before shrinking; nil without --shrink
+	shrinkNote string       // why a shorter run may still exist; may be empty
 }
 
-// setSeedRun makes r report the given run of a seed, which has not been shown yet.
-func (r *runReport) setSeedRun(run replay.Recording) {
-	r.Replayed = session.Replayed{State: session.Passes, Recording: run}
+// seedOutcome returns the outcome of a seed, given its run on s.
+func seedOutcome(s *session.Session, run replay.Recording, header trace.Header) outcome {
+	o := outcome{Build: s.Build(), Command: report.ResultCommand(&run.Result), header: header}
+	o.Replayed = session.Replayed{State: session.Passes, Recording: run}
 	if run.Result.Fails() {
-		r.State = session.StillFails
+		o.State = session.StillFails
 	}
-	r.Command = report.ResultCommand(&run.Result)
-	r.isShown = false
+	return o
 }
 
-// setShownRun updates r with the repetition of its run that was shown. A nondeterministic client may have produced a
-// different result, so r reports a failure if either run failed.
-func (r *runReport) setShownRun(again replay.Recording) {
-	if again.Result.ID() == r.Result.ID() || !r.Fails() {
-		r.Recording = again
+// unreadable returns the outcome of a replay file that could not be run.
+func unreadable(path string) outcome {
+	return outcome{File: path, Replayed: session.Replayed{State: session.Unreadable}}
+}
+
+// withRepetition returns o, updated with a repetition of its run. A nondeterministic client may have produced a
+// different result, so the outcome is a failure if either run failed.
+func (o outcome) withRepetition(again replay.Recording) outcome {
+	if again.Result.ID() == o.Result.ID() || !o.Fails() {
+		o.Recording = again
 	}
-	if again.Result.Fails() && !r.Fails() {
-		r.State = session.FailsDifferently
+	if again.Result.Fails() && !o.Fails() {
+		o.State = session.FailsDifferently
 	}
-	r.isShown = true
+	return o
+}
+
+// A runReport is an outcome with the events to display. See runCmd.show.
+type runReport struct {
+	outcome
+	timeline *timeline.Timeline // nil if the output needs no events
+	history  *model.History
+	traced   bool                                  // whether --trace is set
+	stream   func(show func(timeline.Event)) error // replays a trace too long to keep in memory; may be nil
 }
 
 // replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
@@ -80,7 +89,7 @@ func replayError(r *session.Replayed) error {
 //   - Fuzzed runs violate the recorded property, but only with other IDs. That may be the same bug or another.
 //   - The run passes, but the replay file contains only a seed. This proves nothing, because the same seed can produce
 //     a completely different run on another commit.
-func bisectError(r *runReport, err error) error {
+func bisectError(r *outcome, err error) error {
 	s, reason := statusOf(err)
 	violatesSameProperty := func(other replay.Recording) bool { return other.Result.Property == r.loaded.Property }
 	switch {
@@ -94,27 +103,29 @@ func bisectError(r *runReport, err error) error {
 	return exitWith(statusSkip, "%s", reason)
 }
 
-// record saves the run as a replay file, which must be new unless replace is set.
-func (r *runReport) record(s *session.Session, file string, replace bool) error {
-	if err := r.Replayed.File.Locate(s); err != nil {
-		return err
+// record saves the run as a replay file, which must be new unless replace is set. It returns the command that now
+// reproduces the run, even after an error.
+func (r *runReport) record(s *session.Session, name string, replace bool) (command string, err error) {
+	file := *r.Replayed.File
+	if err := file.Locate(s); err != nil {
+		return r.Command, err
 	}
-	if err := output.CheckNew(file); err != nil && !replace {
-		return fmt.Errorf("cannot save the replay file: %w", err)
+	if err := output.CheckNew(name); err != nil && !replace {
+		return r.Command, fmt.Errorf("cannot save the replay file: %w", err)
 	}
-	r.Replayed.File.Build = r.Build
-	if r.Replayed.File.Comment == "" && r.Result.Verdict != sim.Pass {
-		r.Replayed.File.Comment = r.timeline.Text() + report.Describe(&r.Result)
-	} else if r.Replayed.File.Comment == "" && r.timeline.Run.Excerpt == nil {
-		r.Replayed.File.Comment = r.timeline.Text()
+	file.Build = r.Build
+	if file.Comment == "" && r.Result.Verdict != sim.Pass {
+		file.Comment = r.timeline.Text() + report.Describe(&r.Result)
+	} else if file.Comment == "" && r.timeline.Run.Excerpt == nil {
+		file.Comment = r.timeline.Text()
 	}
-	if err := r.Replayed.File.Save(file); err != nil {
-		return fmt.Errorf("cannot save the replay file: %w", err)
+	if err := file.Save(name); err != nil {
+		return r.Command, fmt.Errorf("cannot save the replay file: %w", err)
 	}
-	if !output.IsStream(file) {
-		r.Command = report.ReplayCommand(file, r.Result.Spec, report.KnownFlag(r.Result.Known)...)
+	if output.IsStream(name) {
+		return r.Command, nil
 	}
-	return nil
+	return report.ReplayCommand(name, r.Result.Spec, report.KnownFlag(r.Result.Known)...), nil
 }
 
 // print writes the report as text. The verdict comes first, and the command that reproduces a failure comes last.
@@ -154,18 +165,21 @@ func (r *runReport) printDetails(w io.Writer) (err error) {
 			fmt.Fprintf(w, "another run fails with %s:\n%s", id, report.Describe(&other.Result))
 		}
 	}
-	printTested(w, &r.Result, r.timeline.Run.Parameters)
+	printTested(w, &r.Result, r.header.Parameters)
+	if r.timeline == nil {
+		return nil
+	}
 
 	if r.original != nil {
 		heading := report.ShrunkText(r.original, &r.Result)
 		fmt.Fprint(w, trace.WrapNarrow(heading+", with "+faultsText(&r.Result.Injected)+":", 0))
 	}
-	if failed && !r.traced {
+	switch {
+	case failed && !r.traced:
 		fmt.Fprint(w, r.timeline.Text())
-	} else {
-		r.timeline.WriteText(w, slices.Values(r.shown))
-	}
-	if r.stream != nil {
+	case r.traced && r.stream == nil:
+		r.timeline.WriteText(w, slices.Values(r.timeline.Select(func(*timeline.Event) bool { return true })))
+	case r.traced:
 		out := bufio.NewWriter(w)
 		r.timeline.WriteText(out, func(yield func(*timeline.Event) bool) {
 			err = r.stream(func(e timeline.Event) { yield(&e) }) // WriteText never stops early.
@@ -195,7 +209,7 @@ func faultsText(injected *fault.Set) string {
 }
 
 // verdict returns a line that identifies the seed or replay file and gives its outcome.
-func (r *runReport) verdict() string {
+func (r *outcome) verdict() string {
 	if r.File == "" && r.Result.ShrunkFrom != "" { // The seed does not give this run, even in its new scenario.
 		return fmt.Sprintf("shrunk run of %s: %v", r.Result.Label(), r.Result.Verdict)
 	}
