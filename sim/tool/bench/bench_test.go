@@ -44,12 +44,12 @@ type column struct {
 
 var columns = []column{
 	{name: "grants/s", field: 1, share: 0.05, moreIsBetter: true},
-	{name: "no lock", field: 3, share: 0.2, margin: 40},
-	{name: "unanswered", field: 5, share: 0.2, margin: 40},
-	{name: "hung", field: 6},
-	{name: "expired", field: 7, share: 0.2, margin: 15},
-	{name: "pause", field: 8, share: 0.15, margin: 0.2},
-	{name: "dials", field: 10, share: 0.2, margin: 0.5},
+	{name: "no lock", field: 2, share: 0.2, margin: 40},
+	{name: "unanswered", field: 4, share: 0.2, margin: 40},
+	{name: "hung", field: 5},
+	{name: "expired", field: 6, share: 0.2, margin: 15},
+	{name: "pause", field: 7, share: 0.15, margin: 0.2},
+	{name: "dials", field: 9, share: 0.2, margin: 0.5},
 }
 
 // changes describes each figure that is clearly different in two tables of the same outages.
