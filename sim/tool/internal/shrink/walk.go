@@ -12,7 +12,7 @@ const (
 	// longRun is the run length, in steps, beyond which editing a recording effectively produces a new random run.
 	longRun = 200
 	// attemptsMax is the number of attempts without progress after which the walk stops shortening a readable run.
-	attemptsMax = 4000
+	attemptsMax = 8000
 )
 
 // A position is where a random walk over scenario settings stands: at a run that failed.
@@ -84,9 +84,9 @@ func (s *search) nextAttempt(w *walker) (scenario string, stepsMax int64) {
 	// Allow somewhat more steps than the best run took, because the best run is usually a lucky outlier.
 	stepsMax = s.size.steps * 3 / 2
 
-	// The failure may be very unlikely under any settings like the current ones. So until the best run is readable,
-	// every other attempt is a short run elsewhere, with any faults: near w.far, or in a scenario drawn afresh.
-	if s.size.steps > readableRun && len(s.Scenarios) > 0 && s.below(2) == 0 {
+	// Under any settings like the current ones, the failure may be very unlikely, or need a long preamble. Every other
+	// attempt is therefore a short run elsewhere, with any faults: near w.far, or in a scenario drawn afresh.
+	if len(s.Scenarios) > 0 && s.below(2) == 0 {
 		w.src.allowsAll = true
 		if w.far.settings != nil && s.below(2) == 0 {
 			w.branch.Reset(s.nextSettings(w.far.settings), seed)
