@@ -20,17 +20,22 @@ type body = func(context.Context, *client.Grant) error
 // errBody is the error that a Do callback fails or panics with.
 var errBody = errors.New("the result of the body")
 
-// bodyEnds lists the ways in which a Do callback can end.
-var bodyEnds = [...]func() error{
-	func() error { return nil },
-	func() error { return nil },
-	func() error { return nil },
-	func() error { return errBody },
+// A bodyEnd is a way in which a Do callback can end.
+type bodyEnd struct {
+	text string
+	do   func() error
+}
+
+var bodyEnds = [...]bodyEnd{
+	{"returned nil", func() error { return nil }},
+	{"returned nil", func() error { return nil }},
+	{"returned nil", func() error { return nil }},
+	{"returned an error", func() error { return errBody }},
 	// The callback returns the error of a call of its own, which Retry.Do must not mistake for a failed attempt.
-	func() error { return &client.Error{Op: "acquire", Key: "other", Outcome: client.ErrBusy} },
-	func() error { return fmt.Errorf("%w: %w", errBody, context.Canceled) },
-	func() error { panic(errBody) },
-	func() error { runtime.Goexit(); return nil }, // as testing.T.FailNow does
+	{"returned ErrBusy", func() error { return &client.Error{Op: "acquire", Key: "other", Outcome: client.ErrBusy} }},
+	{"returned context.Canceled", func() error { return fmt.Errorf("%w: %w", errBody, context.Canceled) }},
+	{"panicked", func() error { panic(errBody) }},
+	{"called runtime.Goexit", func() error { runtime.Goexit(); return nil }}, // as testing.T.FailNow does
 }
 
 // A grant is a lock that the workload may release several times.
@@ -45,6 +50,7 @@ type grant struct {
 	leave     func() (client.Ending, bool)
 	doSpan    span         // the release that Do makes
 	doContext *callContext // the context of the call to Do
+	bodyEnd   bodyEnd      // how the callback ends
 }
 
 func (g *grant) id() grantID { return grantID{g.Key(), g.Token()} }
@@ -52,7 +58,7 @@ func (g *grant) id() grantID { return grantID{g.Key(), g.Token()} }
 // enter starts a call to Do in the background and returns once the lock is held or the acquire fails. ctx is the call's
 // context. The callback ignores it, and blocks until the workload releases the lock or the client is closed.
 func (g *grant) enter(ctx context.Context, do func(body) (client.Ending, error)) error {
-	end := oneOf(g.process, "body", bodyEnds[:]...)
+	g.bodyEnd = oneOf(g.process, "body", bodyEnds[:]...)
 	g.drawPanic(&g.doSpan)
 	held, letGo := context.WithCancel(g.open)
 	entered := make(chan error, 1)
@@ -73,7 +79,7 @@ func (g *grant) enter(ctx context.Context, do func(body) (client.Ending, error))
 		}
 		entered <- nil
 		<-held.Done()
-		bodyErr = end()
+		bodyErr = g.bodyEnd.do()
 		bodyReturned = true
 		return bodyErr
 	}
@@ -158,15 +164,20 @@ var endingNames = map[client.Ending]string{client.Released: "released", client.L
 
 // releaseByDo ends the Do callback and returns the result of Do's release. w must be watching the grant.
 func (g *grant) releaseByDo(w *watch) client.Ending {
-	if g.oneIn("cancel-do", 2) { // The release must ignore the context.
-		w.onRequest = func() { g.end(g.doContext) }
+	endsContext := g.oneIn("cancel-do", 2) // The release must ignore the context.
+	isRequested := false
+	w.onRequest = func() {
+		isRequested = true
+		if endsContext {
+			g.end(g.doContext)
+		}
 	}
 	ending, returned := g.leave()
 
 	// Close may have ended the callback or the I/O loop already. Another release may also have ended the grant.
 	if w.result.Kind != demux.EffectComplete && g.closeCalled.IsZero() && g.releases == 1 {
 		g.fail("Do does not release the lock and wait for the result after its function ends",
-			fmt.Sprintf("Do ended with %v, and its context's error is %v", ending, g.doContext.Err()))
+			g.describeDo(isRequested))
 		return g.releaseUnchecked() // The workload still needs the lock released, and no release has failed.
 	}
 	if !returned {
@@ -176,6 +187,18 @@ func (g *grant) releaseByDo(w *watch) client.Ending {
 		g.checkSpan(&g.doSpan, endingNames[ending])
 	}
 	return ending
+}
+
+// describeDo says how the callback ended, and what Do did instead of completing its release.
+func (g *grant) describeDo(isRequested bool) string {
+	text := "the function " + g.bodyEnd.text
+	if err := g.doContext.Err(); err != nil {
+		text += fmt.Sprintf(", the context ended with %q", err)
+	}
+	if isRequested {
+		return text + ", and Do did not wait for its release"
+	}
+	return text + ", and Do sent no release; the release in the trace is the guest's own"
 }
 
 // releaseDirectly calls Release. It returns the Ending, and the outcome of Release's error or OutcomeNone. w must be
