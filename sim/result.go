@@ -34,6 +34,8 @@ type Result struct {
 	Symptom string `json:"symptom,omitempty"`
 	// Function names the Go function that panicked. It is empty for all other failures.
 	Function string `json:"function,omitempty"`
+	// OutOfMemory is true if the panic is that of a guest that reached its memory limit.
+	OutOfMemory bool `json:"out_of_memory,omitempty"`
 	// Evidence is a human-readable explanation of the verdict, split into lines. Programs should use Failure instead.
 	Evidence []string `json:"evidence,omitempty"`
 	// Failure is the reason for the verdict; see [Decisive]. It is nil if the run passed or if the failure was detected
@@ -97,8 +99,8 @@ func (r *Result) Fails() bool {
 	return r.Verdict != Pass && Decide(&trace.Failure{Property: r.Property}, r.Spec, "") != Expected
 }
 
-// Crashed reports whether r is a crash or a hang. Repeating such a run can take seconds.
-func (r *Result) Crashed() bool { return property.IsCrash(r.Property) }
+// Crashed reports whether r is a crash or a hang, or ran out of memory. Repeating such a run can take seconds.
+func (r *Result) Crashed() bool { return property.IsCrash(r.Property) || r.OutOfMemory }
 
 // SameRun reports whether r and other have the same trace, and the same verdict for the same reasons.
 func (r *Result) SameRun(other *Result) bool {
@@ -170,6 +172,7 @@ func (r *Result) setFailure(f *trace.Failure) {
 	r.Property = f.Property
 	r.Symptom = f.Symptom()
 	r.Evidence = f.Evidence()
+	r.OutOfMemory = f.OutOfMemory
 	if f.Property == adapter.PropertyPanic && r.Driver == "" {
 		r.Function = f.Site
 	}

@@ -120,7 +120,7 @@ func TestBuildFailureRemovesPreviousReport(t *testing.T) {
 	c := nightly(repo, "2s", "sweep", "report")
 	printed, _ := c.Output()
 	require.Equal(t, 1, c.ProcessState.ExitCode())
-	require.Equal(t, 1, strings.Count(string(printed), "runs by scenario"), "one finding, printed once:\n%s", printed)
+	require.Equal(t, 1, strings.Count(string(printed), "\nFAIL: "), "one finding, printed once:\n%s", printed)
 	require.FileExists(t, filepath.Join(repo, "findings/summary.md"))
 
 	require.NoError(t, os.WriteFile(filepath.Join(repo, "cmd/ticketsim/main.go"), []byte("not Go"), 0o644))

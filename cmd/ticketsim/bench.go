@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"ticketing/model/trace"
 	"ticketing/sim/tool/bench"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
@@ -21,7 +22,8 @@ const benchLegend = `
   unanswered  acquires and releases that ended without a reply from the server
   hung        acquires and releases that never returned
   expired     locks that expired instead of being released
-  pause       longest time without a grant to any caller (pause and dials are averaged over the runs)
+  pause       longest time without a grant to any caller, averaged over the runs
+  dials       dials by both clients, averaged over the runs
 `
 
 // Run implements "ticketsim bench".
@@ -50,7 +52,8 @@ func (c *benchCmd) Run(t *tool) error {
 		}{spec.ClientName(), rows})
 		return nil
 	}
-	fmt.Fprintf(t.out, "client %s, seeds 0..%d of each outage, in simulated time:\n", spec.ClientName(), rows[0].Runs)
+	fmt.Fprint(t.out, t.headline(
+		fmt.Sprintf("client %s, seeds 0..%d of each outage, in simulated time:", spec.ClientName(), rows[0].Runs)))
 	_ = bench.WriteTable(t.out, rows) // Write errors surface when run flushes the output.
 	fmt.Fprint(t.out, benchLegend)
 	printBrokenRules(t, rows)
@@ -68,10 +71,10 @@ func (c *benchCmd) Run(t *tool) error {
 }
 
 func printBrokenRules(t *tool, rows []bench.Row) {
-	heading := "\nThe client broke rules in these outages, which may skew its metrics. Run a sweep for details.\n"
+	heading := "\nThe client broke rules in these outages, which may skew its metrics.\nRun a sweep for details.\n"
 	for _, r := range rows {
 		if len(r.Broken) > 0 {
-			fmt.Fprintf(t.out, "%s  %s: %s\n", heading, r.Outage, strings.Join(r.Broken, ", "))
+			fmt.Fprint(t.out, heading, trace.Wrap("  "+r.Outage+": "+strings.Join(r.Broken, ", "), 4))
 			heading = ""
 		}
 	}

@@ -6,13 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/host"
@@ -263,7 +263,10 @@ func (c *exploreCmd) conclude(t *tool, s *session.Session, x *exploration) error
 		failure = exitWith(statusInternal, "%s: %v", x.Scope, err)
 	}
 	x.Command = c.command(x.Scope)
-	x.Counterexample = fmt.Sprintf("%s\n%s\n", strings.Join(v.Notes, "\n"), x.Command)
+	for _, note := range v.Notes {
+		x.Counterexample += trace.Wrap(note, 4)
+	}
+	x.Counterexample += x.Command + "\n"
 	return failure
 }
 
@@ -305,11 +308,11 @@ func (c *exploreCmd) command(scope string) string {
 	return report.Command(args...)
 }
 
-func (c *exploreCmd) print(t *tool, result interface{ print(io.Writer) }) {
+func (c *exploreCmd) print(t *tool, result interface{ print(*tool) }) {
 	if c.JSON {
 		t.encode(result)
 	} else {
-		result.print(t.out)
+		result.print(t)
 	}
 	t.out.Flush() // the next scope may take a while; tool.run reports write errors
 }

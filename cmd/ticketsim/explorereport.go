@@ -85,21 +85,23 @@ func (x *exploration) failure() error {
 	return verdictError(v.Verdict, fmt.Sprintf("%s: %v of %s", x.Scope, v.Verdict, v.Property))
 }
 
-func (x *exploration) print(w io.Writer) {
+func (x *exploration) print(t *tool) {
+	w := t.out
+	headline := func(format string, args ...any) { fmt.Fprint(w, t.headline(fmt.Sprintf(format, args...))) }
 	switch done := effort(x.States, x.Histories, x.Seconds); {
 	case x.Violation != nil:
-		fmt.Fprintf(w, "%s: violation of %s, after %.1f s\n", x.Scope, x.Violation.Property, x.Seconds)
+		headline("%s: violation of %s, after %.1f s", x.Scope, x.Violation.Property, x.Seconds)
 	case x.Complete:
-		fmt.Fprintf(w, "%s: complete, %s; all passed\n", x.Scope, done)
+		headline("%s: complete, %s; all passed", x.Scope, done)
 	case x.Exhausted():
-		fmt.Fprintf(w, "%s: unknown (%s), %s\n", x.Scope, x.reason(), done)
+		headline("%s: unknown (%s), %s", x.Scope, x.reason(), done)
 	case x.Limit == explore.LimitMemory: // The worker died, so only the state count is available.
-		fmt.Fprintf(w, "%s: incomplete (%s), %s in %.1f s; see --max-states\n",
+		headline("%s: incomplete (%s), %s in %.1f s; see --max-states",
 			x.Scope, x.reason(), report.Plural(x.States, "state"), x.Seconds)
 		printSize(w, x.Bounds)
 		return
 	default:
-		fmt.Fprintf(w, "%s: incomplete (%s), %s\n", x.Scope, x.reason(), done)
+		headline("%s: incomplete (%s), %s", x.Scope, x.reason(), done)
 	}
 	printSize(w, x.Bounds)
 	if x.Violation == nil {
@@ -236,13 +238,14 @@ func (t *explorationTotal) add(x *exploration) {
 	t.CannotFail = x.CannotFail
 }
 
-func (t *explorationTotal) print(w io.Writer) {
+func (t *explorationTotal) print(to *tool) {
+	w := to.out
 	line := fmt.Sprintf("together: %d of %d scopes complete, %s",
 		t.Completed, t.Scopes, effort(t.States, t.Histories, t.Seconds))
 	if t.Completed == t.Scopes {
 		line += "; all passed"
 	}
-	fmt.Fprintln(w, line)
+	fmt.Fprint(w, to.headline(line))
 	t.Reached.print(w)
 	printRow(w, "not reached", "%s", listOrNone(slices.Concat(t.Missed.Rules, t.Missed.Others)))
 	printCannotFail(w, t.CannotFail)

@@ -8,7 +8,6 @@ import (
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/property"
 	"ticketing/sim/tool/explore"
 )
 
@@ -18,29 +17,42 @@ type listCmd struct {
 }
 
 const faultsHelp = `
---faults takes a list of these names. A name with a dot is one fault, as traces show it. A name without a dot
-is a group of faults, and can be shortened to a unique prefix: "reorder" stands for reordered-reply.
-  drop=0.2   on in every run; the rate is the probability at each opportunity, from 0 to 1
+--faults takes a list of these names. A name with a dot is one fault, as traces
+show it. A name without a dot is a group of faults, and can be shortened to a
+unique prefix: "reorder" stands for reordered-reply.
+  drop=0.2   on in every run; the rate is the probability at each opportunity
   drop       on in every run; the seed draws a rate of 0.05, 0.2 or 0.5
   drop=0     never injected
   others=0   inject only the listed faults and any faults they imply
-Unlisted faults vary by seed. A fault's own rate overrides its group's rate. Listing variants of a fault
-disables its other variants, and the fault uses the highest of the listed rates. Faults that do not apply to
-the client are disabled.
+Unlisted faults vary by seed. A fault's own rate overrides its group's rate.
+Listing variants of a fault disables its other variants, and the fault uses the
+highest of the listed rates. Faults that do not apply to the client are
+disabled.
 
-Faults come in bursts, typically a few seconds long, separated by healthy periods in which the client must
-recover. The nemesis, which crashes, pauses and partitions processes, takes up to 30 turns per burst.
+Faults come in bursts, typically a few seconds long, separated by healthy
+periods in which the client must recover. The nemesis, which crashes, pauses and
+partitions processes, takes up to 30 turns per burst.
 
-For the first four groups, the sweep summary counts the effects observed in the trace:
-  reordered replies   replies read while an earlier request on the connection was still unanswered;
-                      this also happens without a fault, when an acquire waits in a queue
-  lost messages       acquires and releases that no node read, and replies to them that no client read
+For the first four groups, the sweep summary counts the effects in the trace:
+  reordered replies   replies read while an earlier request on the connection
+                      was still unanswered; this also happens without a fault,
+                      when an acquire waits in a queue
+  lost messages       acquires and releases that no node read, and replies to
+                      them that no client read
   leader changes      elections won by a different node
   expired leases      grants that ended without a release
-For the remaining groups, it counts injected faults. "Other faults" do not belong to any group.
+For the remaining groups, it counts injected faults. "Other faults" do not
+belong to any group.
 
-Even without faults, calls can fail: a seed may draw small limits and short timeouts.
+Even without faults, calls can fail: a seed may draw small limits and short
+timeouts.
 `
+
+// headings introduce the parts of "list rules". Each is keyed by the rule that it precedes.
+var headings = map[string]string{
+	rule.Invariants[0].ID:                "The contract for all clients (client/PROTOCOL.md):\n",
+	rule.Invariants[rule.NumContract].ID: "\nThe policy of our core (client/POLICY.md):\n",
+}
 
 // Run implements "ticketsim list".
 func (c *listCmd) Run(t *tool) error {
@@ -49,9 +61,12 @@ func (c *listCmd) Run(t *tool) error {
 	c.items(func(name, about string) {
 		if c.Names {
 			fmt.Fprintln(t.out, name)
-		} else {
-			fmt.Fprint(t.out, trace.Wrap(fmt.Sprintf("%-*s  %s", width, name, about), width+2))
+			return
 		}
+		if c.What == "rules" {
+			fmt.Fprint(t.out, headings[name])
+		}
+		fmt.Fprint(t.out, trace.Wrap(fmt.Sprintf("%-*s  %s", width, name, about), width+2))
 	})
 	if c.What == "faults" && !c.Names {
 		fmt.Fprint(t.out, faultsHelp)
@@ -75,8 +90,7 @@ func (c *listCmd) items(item func(name, about string)) {
 		}
 	case "rules":
 		for _, r := range rule.Invariants {
-			p, _ := property.Find(r.ID)
-			item(r.ID, p.Statement)
+			item(r.ID, r.Text)
 		}
 	case "scopes":
 		for _, name := range explore.Scopes() {

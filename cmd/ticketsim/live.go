@@ -20,6 +20,7 @@ import (
 	"ticketing/cmd/internal/live"
 	"ticketing/model"
 	"ticketing/model/history"
+	"ticketing/model/trace"
 	"ticketing/sim/tool/output"
 )
 
@@ -234,6 +235,6 @@ func (c *liveCmd) print(t *tool, v *fileResult, h *model.History) {
 		for _, name := range slices.Sorted(maps.Keys(outcomes)) {
 			list = append(list, fmt.Sprintf("%d %s", outcomes[name], name))
 		}
-		fmt.Fprintf(t.out, "    %s\n", strings.Join(list, ", "))
+		fmt.Fprint(t.out, trace.Wrap("    "+strings.Join(list, ", "), 4))
 	}
 }

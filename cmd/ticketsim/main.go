@@ -26,12 +26,14 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
+	"strings"
 
 	"github.com/alecthomas/kong"
 	"golang.org/x/term"
 
 	"ticketing/cmd/internal/flags"
 	"ticketing/cmd/internal/signals"
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -132,7 +134,12 @@ func (t *tool) run(args []string) status {
 
 	s, reason := statusOf(err)
 	if reason != "" {
-		fmt.Fprintln(t.stderr, "ticketsim: "+reason)
+		line := "ticketsim: " + reason + "\n"
+		hasCommand := strings.Contains(reason, report.Program) // It could not be pasted if it were wrapped.
+		if t.stderr.width != nil && !hasCommand {
+			line = trace.Wrap("ticketsim: "+reason, 4)
+		}
+		fmt.Fprint(t.stderr, line)
 	}
 	return s
 }

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"ticketing/sim/tool/report"
-	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -42,18 +41,29 @@ func (c *reportCmd) Run(t *tool) error {
 		return errors.Join(err, removeErr)
 	}
 
-	var s *session.Session
-	if i := slices.IndexFunc(r.Findings, c.canRun); i >= 0 {
-		// If the session cannot be opened, write the report anyway, without the per-finding pages.
-		if s, err = t.session(r.Findings[i].Example.Spec, c.named()); err == nil {
-			defer s.Close()
-		}
-	}
-
+	// If the findings cannot be drawn, write the report anyway, without their pages.
+	err = c.draw(t, r)
 	err = errors.Join(err, checkReport(r, found.empty), context.Cause(t.ctx))
 	_, r.Reasons = explainStatus(err)
 	c.print(t, r)
-	return errors.Join(err, removeErr, c.write(t, r, s))
+	return errors.Join(err, removeErr, c.write(t, r))
+}
+
+// draw replays the findings of the first client that the flags permit, if there is one.
+func (c *reportCmd) draw(t *tool, r *report.Report) error {
+	i := slices.IndexFunc(r.Findings, c.canRun)
+	if i < 0 {
+		return nil
+	}
+	s, err := t.session(r.Findings[i].Example.Spec, c.named())
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+
+	p := t.begin(work{activity: "drawing the findings"})
+	defer p.end()
+	return r.DrawFindings(s)
 }
 
 // print writes the report to stdout.
@@ -75,10 +85,10 @@ func (c *reportCmd) print(t *tool, r *report.Report) {
 		fmt.Fprintln(t.out, step)
 	}
 	if night := r.NightText(); night != "" {
-		fmt.Fprintf(t.out, "\n%s\n", night)
+		fmt.Fprint(t.out, "\n", t.headline(night))
 	}
 	fmt.Fprint(t.out, r.TablesText())
-	report.WriteFindings(t.out, r.Findings, t.headline)
+	report.WriteFindings(t.out, r.Findings, r.FirstTimeline(), t.headline)
 }
 
 // checkReport returns every reason why r does not pass, or nil if it does. The empty directories are those that were
@@ -198,17 +208,13 @@ func findResults(roots []string) (found foundResults, err error) {
 	return found, nil
 }
 
-// write saves the report in all formats. The session, if not nil, draws the findings. If that fails, the report is
-// still saved.
-func (c *reportCmd) write(t *tool, r *report.Report, s *session.Session) (drawErr error) {
+// write saves the report in all formats.
+func (c *reportCmd) write(t *tool, r *report.Report) error {
 	p := t.begin(work{activity: "writing the report"})
 	defer p.end()
 
 	if err := os.MkdirAll(c.Out, 0o777); err != nil {
 		return fmt.Errorf("--out: %w", err)
-	}
-	if s != nil {
-		drawErr = r.DrawFindings(s)
 	}
 	if err := r.Save(c.Out); err != nil {
 		return fmt.Errorf("cannot write the report: %w; choose another directory with --out", err)
@@ -217,5 +223,5 @@ func (c *reportCmd) write(t *tool, r *report.Report, s *session.Session) (drawEr
 	if !c.JSON {
 		fmt.Fprintf(t.out, "\nmore in %s\n", filepath.Join(c.Out, report.HTMLFile))
 	}
-	return drawErr
+	return nil
 }

@@ -32,7 +32,7 @@ type runCmd struct {
 	ShrinkEffort effortFlag `placeholder:"N" help:"Like --shrink, but search up to N times as long."`
 	HTML         string     `name:"html" placeholder:"FILE" help:"Draw the run, after any shrinking, as an HTML page."`
 	Record       string     `placeholder:"FILE" help:"Save the run, after any shrinking, as a new replay file."`
-	Trace        bool       `help:"Print every event."`
+	Trace        bool       `help:"Print the parameters and every event."`
 	specFlags
 
 	Stacks  bool   `group:"output" help:"Print a Go guest's goroutine stacks at the failing step."`
@@ -120,7 +120,7 @@ func (c *runCmd) write(t *tool, s *session.Session, r runReport) (err error) {
 	if c.JSON {
 		return errors.Join(err, r.writeJSON(t.out))
 	}
-	return errors.Join(err, r.print(t.out))
+	return errors.Join(err, r.print(t))
 }
 
 // seedOnlyText explains why the replay file f stores only a seed instead of the run's random draws.
@@ -148,7 +148,7 @@ func (c *runCmd) examine(t *tool, s *session.Session, o outcome) (r runReport, e
 	switch {
 	case !c.Shrink:
 	case r.Result.Crashed():
-		fmt.Fprintln(t.stderr, "ticketsim: --shrink: a run that crashes or hangs is shown in full")
+		fmt.Fprintln(t.stderr, "ticketsim: --shrink: a run that crashes, hangs or exhausts memory is not shrunk")
 	default:
 		s.ShrinkEffort = int(c.ShrinkEffort)
 		shrunk, err := t.shrink(s, r.outcome)
@@ -232,12 +232,15 @@ func (c *runCmd) writeHistory(h *model.History) error {
 	return nil
 }
 
+// shrinking describes the progress of the shrinker.
+var shrinking = work{unit: "shrink steps", atMost: true}
+
 // shrink returns o with a shorter run, and displays its progress. After an error, it returns o unchanged.
 func (t *tool) shrink(s *session.Session, o outcome) (outcome, error) {
-	p := t.begin(work{unit: "shrink steps", atMost: true})
+	p := t.begin(shrinking)
 	defer p.end()
 	s.Progress = p.track
-	shrunk, end, err := s.Shrink(t.ctx, o.Replayed.File)
+	shrunk, end, err := s.Shrink(t.ctx, o.Recording)
 	if err != nil {
 		return o, err
 	}
@@ -352,7 +355,7 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known) (*session.Se
 func (c *runCmd) show(t *tool, s *session.Session, o outcome) (r runReport, again replay.Recording, err error) {
 	file := o.Replayed.File
 	// Honor --repeat, because a print or breakpoint may be in code that only repetitions reach, such as CopyFrom.
-	config := sim.Config{Repeat: c.Repeat && s.HidesRuns(), Start: func(h *trace.Header) { o.header = *h }}
+	config := sim.Config{Repeat: c.Repeat && s.HidesRuns()}
 	if file.Seeded && c.History == "" && file.Verdict == sim.Pass { // A failure may depend on any earlier event.
 		config.EventsFrom = max(0, o.Result.Steps-timeline.StepsMax)
 	}
@@ -370,8 +373,11 @@ func (c *runCmd) show(t *tool, s *session.Session, o outcome) (r runReport, agai
 		return runReport{outcome: o}, again, err
 	}
 
-	r = runReport{outcome: o.withRepetition(again), traced: c.Trace}
+	r = runReport{outcome: o.withRepetition(again), traced: c.Trace, listsIDs: c.Trace || c.Known != nil}
 	r.timeline = recorder.Timeline(&r.Result)
+	if r.timeline.Run.ShrinkNote = o.shrinkNote; o.original != nil {
+		r.timeline.Run.Shrunk = o.original.Length()
+	}
 	r.history = recorder.History()
 	if c.Stacks {
 		r.timeline.Stacks, err = stacksAt(s, file, &r.Result)

@@ -60,7 +60,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 		if c.JSON {
 			t.encode(&r)
 		} else {
-			fmt.Fprintln(t.out, r.verdict())
+			fmt.Fprint(t.out, t.headline(r.verdict()))
 			for _, other := range r.Others {
 				fmt.Fprintln(t.out, "    another run fails with", other.Result.ID())
 			}

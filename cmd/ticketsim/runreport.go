@@ -2,16 +2,13 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"ticketing/model"
-	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/tool/output"
@@ -29,7 +26,7 @@ type outcome struct {
 	Command string   `json:"command"`         // command line that reproduces the run
 
 	loaded     *replay.File // the contents of File
-	header     trace.Header // of the run; for a replay file, it is set once the run was shown
+	header     trace.Header // of a seed's run
 	original   *sim.Result  // the run before shrinking; nil without --shrink
 	shrinkNote string       // why a shorter run may still exist; may be empty
 }
@@ -66,6 +63,7 @@ type runReport struct {
 	outcome
 	timeline *timeline.Timeline // nil if the output needs no events
 	history  *model.History
+	listsIDs bool                                  // whether to print the IDs of the run's other violations
 	traced   bool                                  // whether --trace is set
 	stream   func(show func(timeline.Event)) error // replays a trace too long to keep in memory; may be nil
 }
@@ -74,7 +72,7 @@ type runReport struct {
 func replayError(r *session.Replayed) error {
 	err := session.Untestable(&r.Result)
 	if err == nil && r.State.Fails() {
-		err = verdictError(r.Result.Verdict, fmt.Sprintf("%v of %s", r.Result.Verdict, r.Result.Property))
+		err = verdictError(r.Result.Verdict, report.VerdictText(&r.Result))
 	}
 	for _, other := range r.Others {
 		err = errors.Join(err, verdictError(other.Result.Verdict, "another run fails with "+other.Result.ID()))
@@ -115,8 +113,8 @@ func (r *runReport) record(s *session.Session, name string, replace bool) (comma
 	}
 	file.Build = r.Build
 	if file.Comment == "" && r.Result.Verdict != sim.Pass {
-		file.Comment = r.timeline.Text() + report.Describe(&r.Result)
-	} else if file.Comment == "" && r.timeline.Run.Excerpt == nil {
+		file.Comment = report.RunText(r.timeline)
+	} else if file.Comment == "" && !r.timeline.IsLong {
 		file.Comment = r.timeline.Text()
 	}
 	if err := file.Save(name); err != nil {
@@ -128,35 +126,67 @@ func (r *runReport) record(s *session.Session, name string, replace bool) (comma
 	return report.ReplayCommand(name, r.Result.Spec, report.KnownFlag(r.Result.Known)...), nil
 }
 
-// print writes the report as text. The verdict comes first, and the command that reproduces a failure comes last.
-func (r *runReport) print(w io.Writer) error {
-	verdict := r.verdict()
-	if r.Fails() {
-		verdict += report.AtCommit(report.Commit(r.Result.Spec))
+// print writes the report as text. The verdict comes first. A failure ends with its explanation and its command.
+func (r *runReport) print(t *tool) error {
+	headline := r.verdict()
+	switch {
+	case r.Fails():
+		headline += report.AtCommit(report.Commit(r.Result.Spec))
+	case r.File != "" && r.State == session.Passes:
+		headline = r.File + ": passed" + r.whyText()
+	case r.File != "":
+		headline = r.File + ": passed, " + string(r.State) + r.whyText()
 	}
-	fmt.Fprintf(w, "%s, %s", verdict, report.Plural(r.Result.Steps, "step"))
-	if !r.Result.Crashed() { // A crashed worker process cannot report its totals.
-		fmt.Fprintf(w, ", %s, hash %v", report.Plural(r.Result.Ops, "operation"), r.Result.Hash)
+	if !r.Result.Crashed() { // A crashed worker process cannot report its hash.
+		headline += fmt.Sprint(", hash ", r.Result.Hash)
 	}
 	if r.File == "" && r.Fails() { // A seed reproduces a failure only with the same code.
-		fmt.Fprintf(w, ", build %v", r.Build)
+		headline += fmt.Sprint(", build ", r.Build)
 	}
-	fmt.Fprintln(w)
-	return r.printDetails(w)
+	fmt.Fprint(t.out, t.headline(headline))
+	return r.printDetails(t.out)
 }
 
 // printDetails writes the part of the report that follows the verdict line. It fails only if r.stream does.
 func (r *runReport) printDetails(w io.Writer) (err error) {
 	failed := r.Fails()
-	if failed {
-		fmt.Fprint(w, report.Describe(&r.Result))
-	} else if r.Result.Verdict == sim.Assumption {
-		fmt.Fprintf(w, "passed: the server broke %s on purpose, and the invariants caught it\n", r.Result.Property)
+	if !failed && r.Result.Verdict == sim.Assumption {
+		fmt.Fprintf(w, "the server broke %s on purpose, and the invariants caught it\n", r.Result.Property)
 	}
+	r.printOtherFailures(w)
+	fmt.Fprint(w, r.sizeText())
+	if !failed {
+		fmt.Fprint(w, report.DetailsText(r.Result.Spec, &r.Result.Summary))
+	}
+	if r.timeline == nil {
+		return nil
+	}
+
+	if r.traced {
+		err = r.printTrace(w)
+	} else if failed {
+		fmt.Fprint(w, r.timeline.Text())
+	}
+	printStacks(w, r.timeline.Stacks)
+	if failed {
+		fmt.Fprintln(w, report.ExplanationText(r.timeline)+r.Command)
+	}
+	return err
+}
+
+func (r *runReport) sizeText() string {
+	if t := r.timeline; t != nil {
+		return report.SizeText(&t.Result, t.Run.Nodes, t.Run.Clients, t.Run.Shrunk)
+	}
+	return report.SizeText(&r.Result, r.header.Nodes, r.header.Clients, 0)
+}
+
+// printOtherFailures writes the run's violations other than its verdict, and the failures of any fuzzed runs.
+func (r *runReport) printOtherFailures(w io.Writer) {
 	for _, id := range r.Result.Violations {
 		if r.Result.Known.Accepts(id) {
 			fmt.Fprintln(w, "known:", id)
-		} else if id != r.Result.ID() {
+		} else if id != r.Result.ID() && r.listsIDs {
 			fmt.Fprintln(w, "also:", id)
 		}
 	}
@@ -165,79 +195,46 @@ func (r *runReport) printDetails(w io.Writer) (err error) {
 			fmt.Fprintf(w, "another run fails with %s:\n%s", id, report.Describe(&other.Result))
 		}
 	}
-	printTested(w, &r.Result, r.header.Parameters)
-	if r.timeline == nil {
+}
+
+// printTrace implements --trace. It fails only if r.stream does.
+func (r *runReport) printTrace(w io.Writer) (err error) {
+	fmt.Fprintf(w, "parameters of %s:\n%s", r.Result.Label(), report.ParametersText(r.timeline.Run.Parameters))
+	if r.stream == nil {
+		r.timeline.WriteText(w, slices.Values(r.timeline.Select(func(*timeline.Event) bool { return true })))
 		return nil
 	}
-
-	if r.original != nil {
-		heading := report.ShrunkText(r.original, &r.Result)
-		fmt.Fprint(w, trace.WrapNarrow(heading+", with "+faultsText(&r.Result.Injected)+":", 0))
-	}
-	switch {
-	case failed && !r.traced:
-		fmt.Fprint(w, r.timeline.Text())
-	case r.traced && r.stream == nil:
-		r.timeline.WriteText(w, slices.Values(r.timeline.Select(func(*timeline.Event) bool { return true })))
-	case r.traced:
-		out := bufio.NewWriter(w)
-		r.timeline.WriteText(out, func(yield func(*timeline.Event) bool) {
-			err = r.stream(func(e timeline.Event) { yield(&e) }) // WriteText never stops early.
-		})
-		out.Flush()
-	}
-	printStacks(w, r.timeline.Stacks)
-
-	if r.shrinkNote != "" {
-		fmt.Fprintln(w, r.shrinkNote)
-	}
-	if failed {
-		fmt.Fprintln(w, r.Command)
-	}
+	out := bufio.NewWriter(w)
+	defer out.Flush()
+	r.timeline.WriteText(out, func(yield func(*timeline.Event) bool) {
+		err = r.stream(func(e timeline.Event) { yield(&e) }) // WriteText never stops early.
+	})
 	return err
 }
 
-// faultsText returns the names of the injected faults, joined by "and".
-func faultsText(injected *fault.Set) string {
-	var names []string
-	for f, has := range injected {
-		if has {
-			names = append(names, fault.Fault(f).String())
-		}
-	}
-	return cmp.Or(strings.Join(names, " and "), "no fault")
-}
-
 // verdict returns a line that identifies the seed or replay file and gives its outcome.
-func (r *outcome) verdict() string {
-	if r.File == "" && r.Result.ShrunkFrom != "" { // The seed does not give this run, even in its new scenario.
-		return fmt.Sprintf("shrunk run of %s: %v", r.Result.Label(), r.Result.Verdict)
+func (o *outcome) verdict() string {
+	switch {
+	case o.File != "":
+		return o.File + ": " + string(o.State) + o.whyText()
+	case o.Fails():
+		return fmt.Sprintf("seed %d: %v", o.Result.Seed, o.Result.Verdict)
 	}
-	if r.File == "" {
-		return fmt.Sprintf("seed %d of %s: %v", r.Result.Seed, r.Result.Label(), r.Result.Verdict)
-	}
-	if r.Why == "" {
-		return fmt.Sprintf("%s: %s", r.File, r.State)
-	}
-	return fmt.Sprintf("%s: %s (%s)", r.File, r.State, r.Why)
+	return fmt.Sprintf("seed %d: passed", o.Result.Seed)
 }
 
-// printTested writes a run's randomly chosen parameters, and its summary unless that would distract from a failure.
-func printTested(w io.Writer, res *sim.Result, params []trace.Parameter) {
-	if !res.Fails() {
-		fmt.Fprint(w, report.DetailsText(res.Spec, &res.Summary))
+// whyText returns the reason for a replay file's state as a suffix, or "".
+func (o *outcome) whyText() string {
+	if o.Why == "" {
+		return ""
 	}
-	fmt.Fprint(w, "parameters:\n", report.ParametersText(params))
+	return " (" + o.Why + ")"
 }
 
 func (r *runReport) writeJSON(w io.Writer) error {
 	run := &r.timeline.Run
 	run.Build = r.Build.String()
 	run.Command = r.Command
-	if r.original != nil {
-		run.Shrunk = r.original.Length()
-	}
-	run.ShrinkNote = r.shrinkNote
 	if r.File != "" {
 		run.State, run.Why = string(r.State), r.Why
 	}

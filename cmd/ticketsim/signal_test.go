@@ -89,6 +89,13 @@ func TestLogOfKilledSweepReproducesFinding(t *testing.T) {
 	require.Contains(t, string(out), "violation of "+property)
 }
 
+func TestInterruptedSweepDoesNotShrink(t *testing.T) {
+	got, stdout, _ := startSweep(t, "exec ticketbad sweep --quiet", "found ").finish(t, syscall.SIGINT)
+	require.Equal(t, statusViolation, got)
+	require.Contains(t, stdout, "\nFAIL: ")
+	require.NotContains(t, stdout, "--shrink")
+}
+
 func TestAnnouncedFindingHasItsDraws(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
 		s := startSweep(t, "exec ticketbad sweep --quiet --out out", "found ")
@@ -106,7 +113,7 @@ func TestAnnouncedFindingHasItsDraws(t *testing.T) {
 		require.Error(t, again.Run())
 		summary, err := os.ReadFile(filepath.Join(s.Dir, "out/summary.md"))
 		require.NoError(t, err)
-		require.Contains(t, string(summary), "The trace of this run")
+		require.Contains(t, string(summary), "time (s)  event")
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
@@ -239,21 +240,51 @@ func (c *sweepCmd) conclude(t *tool, r *sweep.Result, runErr error) error {
 	}
 	err = withLimitCommand(err, r)
 	if r.Seeds > 0 || !errors.Is(r.Stopped, session.ErrDriver) {
-		c.print(t, r, err)
+		err = errors.Join(err, c.print(t, r, err))
 	}
 	return err
 }
 
-// print writes the results of a sweep that ended with err.
-func (c *sweepCmd) print(t *tool, r *sweep.Result, err error) {
+// print writes the results of a sweep that ended with err. It returns any error from running the first finding again.
+func (c *sweepCmd) print(t *tool, r *sweep.Result, err error) error {
 	summary := sweepReport{
 		Total: &r.Total, name: r.Name(), findings: report.Findings(r), took: r.Elapsed,
 		listIDs: c.Known != nil, err: err,
 	}
 	if c.JSON {
 		t.encode(summary.json())
-		return
+		return nil
 	}
 	summary.print(t, c.summaryFlags)
-	report.WriteFindings(t.out, summary.findings, t.headline)
+	t.out.Flush() // Shrinking takes a while. tool.run reports write errors.
+
+	first, err := c.firstTimeline(t, r, summary.findings)
+	report.WriteFindings(t.out, summary.findings, first, t.headline)
+	return err
+}
+
+// firstTimeline returns the timeline of the first of r's findings, or nil if there is none to show. Unless --out has
+// already done so, it shrinks that finding and updates it.
+func (c *sweepCmd) firstTimeline(t *tool, r *sweep.Result, findings []sweep.Finding) (*timeline.Timeline, error) {
+	isFinished := r.Verdict != nil
+	if !isFinished || len(findings) == 0 || findings[0].Command == "" || findings[0].IsLimit() {
+		return nil, nil
+	}
+	s, err := t.session(r.Spec, c.clientFlags)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+
+	if c.Out == "" {
+		p := t.begin(shrinking)
+		defer p.end()
+		s.Progress = p.track
+		return report.Shrink(t.ctx, s, &findings[0])
+	}
+	page, err := report.DrawFinding(s, &findings[0])
+	if page == nil {
+		return nil, err
+	}
+	return page.Timeline, nil
 }

@@ -86,6 +86,10 @@ func (r *sweepReport) verdict() string {
 	switch {
 	case r.Seeds == 0:
 		return "nothing ran"
+	case r.Unknown() > 0 && r.Failed() == r.Unknown():
+		return report.FormatNumber(r.Unknown()) + " unknown"
+	case r.Unknown() > 0:
+		return report.FormatNumber(r.Failed()-r.Unknown()) + " failed, " + report.FormatNumber(r.Unknown()) + " unknown"
 	case r.Failed() > 0:
 		return report.FormatNumber(r.Failed()) + " failed"
 	case len(r.NewViolations()) > 0: // known violations that exceed their limit
@@ -113,7 +117,7 @@ type summaryFlags struct {
 // one line.
 func (t *tool) headline(text string) string {
 	if t.onScreen {
-		return trace.WrapNarrow(text, 8)
+		return trace.Wrap(text, 8)
 	}
 	return text + "\n"
 }

@@ -55,3 +55,10 @@ func TestSweepStatus(t *testing.T) {
 		require.Equal(t, c.reason, reason)
 	}
 }
+
+func TestLimitIsNotCalledAFailure(t *testing.T) {
+	r := sweepReport{Total: &sweep.Total{Sum: sweep.Sum{Seeds: 31, Verdicts: map[sim.Verdict]uint64{sim.Unknown: 31}}}}
+	require.Equal(t, "31 unknown", r.verdict())
+	r.Seeds, r.Verdicts[sim.Violation] = 33, 2
+	require.Equal(t, "2 failed, 31 unknown", r.verdict())
+}

@@ -53,6 +53,8 @@ type Failure struct {
 
 	// Clients identifies the client at fault. It is empty if the client is unknown.
 	Clients []int16 `json:"-"`
+	// OutOfMemory is true if a guest crashed because it reached its memory limit.
+	OutOfMemory bool `json:"-"`
 	// QuotesLog is true if the notes include the tail of the failing client's log.
 	QuotesLog bool `json:"-"`
 }

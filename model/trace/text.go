@@ -68,23 +68,6 @@ func (e *Event) sentence() string {
 	return e.faultSentence()
 }
 
-// Brief is like String, but omits a frame's owner, wait and lease. If the run has only one client, Brief also omits the
-// suffix "of client 0" after callers and connections.
-func (e *Event) Brief(clients int) string {
-	brief := *e
-	switch e.Kind {
-	case FrameWritten, FrameSent, FrameUnsent, RequestRead, ReplyWritten, ReplyRead:
-		brief.Owner.Client = None
-	}
-	switch e.Kind {
-	case AcquireCalled, ReleaseCalled, CancelCalled, OutcomeReached, ConnOpened, ConnEnded, RequestRead, ReplyWritten:
-		if clients == 1 && e.Op != CloseOp {
-			brief.Client = None
-		}
-	}
-	return brief.String()
-}
-
 // ofClient returns the suffix " of client N", or "" if client is None.
 func ofClient(client int16) string {
 	if client == None {
@@ -110,8 +93,10 @@ func (e *Event) callSentence() string {
 		}
 		return text + e.oddityText()
 	case ReleaseCalled:
-		text := fmt.Sprintf("%s calls release: lock %s, token %s (its %s)",
-			caller, KeyText(e.Key), NumberText(e.Token), PartText(e.Op))
+		text := fmt.Sprintf("%s calls release: lock %s, token %s", caller, KeyText(e.Key), NumberText(e.Token))
+		if _, part := CallerOf(e.Op); part != PartRelease {
+			text += " (its " + PartText(e.Op) + ")"
+		}
 		if e.Promised {
 			text += ", as promised"
 		}
@@ -152,7 +137,7 @@ func (e *Event) clientSentence() string {
 		}
 		return fmt.Sprintf("%s dials node %d: %s", client, e.Node, conn)
 	case FrameWritten:
-		return client + " writes " + e.frameText() + " on " + conn + e.forText()
+		return client + " writes " + e.frameText() + e.onText() + e.forText()
 	case WriteStarted:
 		text := fmt.Sprintf("%s starts a write of %s on %s", client, sizeText(e.Size), conn)
 		if len(e.Word) > 0 {
@@ -194,9 +179,9 @@ func (e *Event) clientSentence() string {
 		return client + " receives " + what + " on " + conn
 	case ReplyRead:
 		if e.Buffered {
-			return e.frameText() + " arrives at " + client + " on " + conn
+			return e.frameText() + " arrives at " + client + e.onText()
 		}
-		return client + " reads " + e.frameText() + " on " + conn
+		return client + " reads " + e.frameText() + e.onText()
 	case ConnEnded:
 		if e.Failed {
 			return conn + ofClient(e.Client) + " was refused or reset"
@@ -300,10 +285,7 @@ func (e *Event) faultSentence() string {
 	case ClockJumped:
 		return process + "'s clock jumps by " + Span(e.Jump)
 	case FaultInjected:
-		where := ""
-		if e.Conn != 0 {
-			where = " on " + e.connText()
-		}
+		where := e.onText()
 		if e.Client != None || e.Node != None {
 			where += " of " + process
 		}
@@ -331,6 +313,14 @@ func (e *Event) faultSentence() string {
 }
 
 func (e *Event) connText() string { return "connection " + NumberText(uint64(e.Conn)) }
+
+// onText returns the suffix " on connection N", or "" if the event has no connection.
+func (e *Event) onText() string {
+	if e.Conn == 0 {
+		return ""
+	}
+	return " on " + e.connText()
+}
 
 // outcomeText describes the outcome of an OutcomeReached event, with its token, lease or cause.
 func (e *Event) outcomeText() string {
@@ -370,15 +360,16 @@ func (e *Event) forText() string {
 	return fmt.Sprintf(", for caller %d", caller)
 }
 
-// Label summarizes the event's frame, such as "granted a, token 7". Long addresses, error codes and keys are shortened.
+// Label summarizes the event's frame, such as "granted a, token 7, owner 3". Long addresses, error codes and keys are
+// shortened.
 func (e *Event) Label() string { return e.messageText(Shorten(escape(e.Word)), ", token ", false) }
 
 // BriefLabel is like Label, but writes a token as "#7".
 func (e *Event) BriefLabel() string { return e.messageText(Shorten(escape(e.Word)), " #", false) }
 
 // messageText formats the event's frame, abbreviating long numbers. The word argument is the display form of e.Word.
-// The owner, wait and lease are included only if full is true.
-func (e *Event) messageText(word, tokenPrefix string, full bool) string {
+// An acquire's wait and lease are included only if withTerms is true.
+func (e *Event) messageText(word, tokenPrefix string, withTerms bool) string {
 	const placeholder = "%" // replaced with word below, so that Describe does not escape it a second time
 	m := wire.Message{
 		Op:    e.Frame,
@@ -409,18 +400,19 @@ func (e *Event) messageText(word, tokenPrefix string, full bool) string {
 		switch {
 		case field == "token":
 			return tokenPrefix + NumberText(n)
-		case full:
+		case e.Owner.Client != None:
 			return ", owner " + NumberText(n)
 		}
 		return ""
-	}, full)
+	}, withTerms)
 	return strings.Replace(text, placeholder, word, 1)
 }
 
 // NumberText formats a token, owner or connection ID, eliding the middle if it has more than 10 digits.
 func NumberText(n uint64) string { return shorten(strconv.FormatUint(n, 10), 10, 3, 6) }
 
-// frameText returns the event's frame in quotes with all its fields, or a description if the frame is malformed.
+// frameText returns the event's frame in quotes with all the fields that are set, or a description if the frame is
+// malformed.
 func (e *Event) frameText() string {
 	switch {
 	case e.Frame == wire.OpNone && len(e.Word) > 0:
@@ -428,7 +420,7 @@ func (e *Event) frameText() string {
 	case e.Frame == wire.OpNone:
 		return e.Label()
 	}
-	text := e.messageText(escape(e.Word), ", token ", e.Owner.Client != None)
+	text := e.messageText(escape(e.Word), ", token ", e.Lease != 0)
 	if e.ID != 0 {
 		text += ", id " + NumberText(e.ID)
 	}

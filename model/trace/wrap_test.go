@@ -15,6 +15,7 @@ func TestWrap(t *testing.T) {
 		long + " fit":                   long + " fit\n",
 		long + " fits not":              long + "\n  fits not\n",
 		long + " 1" + NoBreak + "lease": long + "\n  1 lease\n",
+		long[8:] + " caller 1":          long[8:] + "\n  caller 1\n",
 		"  " + long + long + " end":     "  " + long + long + "\n  end\n",
 	} {
 		require.Equal(t, want, Wrap(line, 2))

@@ -44,19 +44,14 @@ func All() []checker.Property {
 	all := slices.Clone(ofSimulator)
 	for _, r := range &rule.All {
 		if r.Title != "" {
-			all = append(all, checker.Property{
-				ID: r.ID, Statement: r.Text + sourceOf[r.Kind], Rules: r.Related, Title: r.Title,
-			})
+			p := checker.Property{ID: r.ID, Statement: r.Text, Rules: r.Related, Title: r.Title}
+			if r.Kind == rule.Policy {
+				p.Statement += " (See our core's policy, client/POLICY.md.)"
+			}
+			all = append(all, p)
 		}
 	}
 	return append(all, checker.Properties...)
-}
-
-// sourceOf holds the suffix appended to a rule's statement to show whether it belongs to the contract or the policy.
-var sourceOf = map[rule.Kind]string{
-	rule.Basic:     " (Part of the contract for all clients.)",
-	rule.Guarantee: " (Part of the contract for all clients.)",
-	rule.Policy:    " (Part of our core's policy; see client/POLICY.md.)",
 }
 
 // Find returns the property with the given ID and reports whether it exists.

@@ -28,17 +28,13 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/adapter/host"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
-	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/output"
-	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
@@ -315,7 +311,7 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 	defer s.Close()
 	s.Known = f.rerun.known(o.Known)
 
-	page, description, err := shrinkAndDraw(ctx, s, res)
+	page, err := shrinkAndDraw(ctx, s, &res)
 	if err != nil {
 		t.Fatalf("%s    of seed %d, not shrunk: %v\n%s", report.Describe(&res), res.Seed, err, command)
 	}
@@ -325,36 +321,24 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 		t.Errorf("writing the page: %v", err)
 	}
 
-	shortest := page.Timeline
-	title := shortest.Run.Title
-	if p, ok := property.Find(res.Property); ok && property.NeedsRepeat(p.ID) {
-		title = p.Title // The page shows a fresh run, which can end differently for a nondeterministic client.
+	text := report.RunText(page.Timeline)
+	if page.Timeline.Result.ID() != res.ID() { // A fresh run can end differently for a nondeterministic client.
+		text = report.Describe(&res)
 	}
-	t.Errorf("%s\n%s%s\n%s\npage: %s", title, description, shortest.Text(), command, name)
+	t.Errorf("seed %d: %s\npage: %s\n%s%s", res.Seed, res.Title(), name, text, command)
 }
 
-// shrinkAndDraw shrinks the failing run res, if possible, and returns the page and description of the shortest run.
-func shrinkAndDraw(ctx context.Context, s *session.Session, res sim.Result) (*report.Run, string, error) {
-	file, _, err := replay.Record(s, res.Seed, session.ConfigOf(&res))
-	if err != nil {
-		return nil, "", err
-	}
-
+// shrinkAndDraw shrinks the failing run res, if possible, and returns the page of the shortest run.
+func shrinkAndDraw(ctx context.Context, s *session.Session, res *sim.Result) (*report.Run, error) {
 	ctx, cancel := context.WithTimeout(ctx, shrinkTimeout)
 	defer cancel()
-	origin := fmt.Sprint("of seed ", res.Seed)
-	short, end, err := s.Shrink(ctx, file)
-	if host.Reached(err) {
-		return nil, "", err
+	run, end, err := s.ShrinkSeed(ctx, res)
+	if err != nil {
+		return nil, err
 	}
-	if err == nil { // Some failures, such as crashes, cannot be shrunk.
-		origin = fmt.Sprintf("seed %d was %s", res.Seed, report.ShrunkText(&res, &short.Result))
-		file, res = short.File, short.Result
+	page, err := report.Explain(s, run.File)
+	if err == nil && end != "" {
+		page.Timeline.Run.Shrunk, page.Timeline.Run.ShrinkNote = res.Length(), end.Note(1)
 	}
-	description := report.Describe(&res) + trace.WrapNarrow("    "+origin, 8)
-	if note := end.Note(1); note != "" {
-		description += "    " + note + "\n"
-	}
-	page, err := report.Explain(s, file)
-	return page, description, err
+	return page, err
 }

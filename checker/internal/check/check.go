@@ -58,12 +58,18 @@ func (v *View) IsRoutine() bool {
 	return false
 }
 
-// CallText names a call in a report, as in "acquire by caller 2 of client 0".
+// CallText names a call and its request in a report, as in "acquire by caller 2 of client 0 (owner 3)".
 func (v *View) CallText(call *facts.Call) string {
-	if call.Invalid {
-		return trace.OperationText(v.Index, call.Op) + " (invalid on purpose)"
+	text := trace.OperationText(v.Index, call.Op)
+	switch {
+	case call.Invalid:
+		return text + " (invalid on purpose)"
+	case call.Release:
+		return text + " (token " + trace.NumberText(call.ID) + ")"
+	case call.Conn != 0: // An acquire's owner is unknown until its request is written.
+		return text + " (owner " + trace.NumberText(call.ID) + ")"
 	}
-	return trace.OperationText(v.Index, call.Op)
+	return text
 }
 
 // Limit formats a time limit for a report, as in "WriteStall (2000 ms)".

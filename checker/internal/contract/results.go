@@ -94,18 +94,19 @@ func failMismatch(v *check.View, others rule.Set) {
 		others |= rule.CloseProvesNothing.Set()
 	}
 
+	const mustIgnore = "the client received %v, so it had to ignore later replies%s"
 	switch {
 	case call.Stage == facts.Answered:
 		v.FailAll(facts.MostSpecific(call.ReplyRules), others|call.ReplyRules, call.Reply,
 			"this result contradicts %v", call.Reply)
 	case v.MayHaveUnparsedReply(call): // The result may be correct, so do not blame the "match" rule.
 		v.FailAll(rule.Fatal, doubtRules(call), conn.BadFrame,
-			"no reply is valid from %v onward%s", conn.BadFrame, elsewhere)
+			mustIgnore, conn.BadFrame, elsewhere)
 	case conn != nil && !conn.Down && conn.SawFatal() && conn.FatalRule != rule.Unmatched:
 		// Unmatched replies are handled below, because the client may have mistaken one for this call's reply.
-		v.FailAll(conn.FatalRule, others, conn.Fatal, "no reply is valid from %v onward%s", conn.Fatal, elsewhere)
+		v.FailAll(conn.FatalRule, others, conn.Fatal, mustIgnore, conn.Fatal, elsewhere)
 	case in.Answered && call.Conn == in.Conn:
-		v.FailAll(rule.NoFIFO, others, in.EventRef, "%v answers another request", in.EventRef)
+		v.FailAll(rule.NoFIFO, others, in.EventRef, "%v answers %s", in.EventRef, answeredText(v))
 	case call.Lost:
 		broken := rule.EndsSent
 		if call.Release {
@@ -119,6 +120,17 @@ func failMismatch(v *check.View, others rule.Set) {
 	default:
 		v.FailAll(rule.Match, others, facts.RefOfKind(trace.FrameWritten), "the call has not received a reply")
 	}
+}
+
+// answeredText names the request that the reply just read answers.
+func answeredText(v *check.View) string {
+	match := facts.MatchKeyOf(v.EventOf(&v.Input.EventRef))
+	for _, call := range v.Calls {
+		if call.Conn != 0 && call.MatchKey == match {
+			return "the " + trace.OperationText(v.Index, call.Op)
+		}
+	}
+	return "a request that no open call waits for"
 }
 
 // mayMistakeFrame reports whether the client may have mistaken the frame it just read for the current call's reply. We

@@ -70,7 +70,7 @@ func (m *EventRef) Carries(e *trace.Event) bool {
 	}
 }
 
-// String describes a read or a reply as a noun phrase, such as `the reply "busy a" at 1.500000 s`.
+// String describes a read or a reply as a noun phrase, such as `the reply "busy a, owner 3" at 1.500000 s`.
 func (m EventRef) String() string {
 	var what string
 	switch {
@@ -82,7 +82,8 @@ func (m EventRef) String() string {
 	case m.key == trace.None:
 		what = fmt.Sprintf("the frame %q", m.Frame)
 	default:
-		e := trace.Event{Frame: m.Frame, Key: m.key, Token: m.Token}
+		owner := trace.Owner{Client: m.ownerClient, N: m.owner}
+		e := trace.Event{Frame: m.Frame, Key: m.key, Token: m.Token, Owner: owner}
 		what = fmt.Sprintf("the reply %q", e.Label())
 	}
 	return what + " at " + trace.Seconds(m.at) + " s"

@@ -130,7 +130,7 @@ func (d *driver) sweep(ctx context.Context, a *adapter.Adapter, n uint64) (err e
 		var b strings.Builder
 		fmt.Fprintf(&b, "%s has findings that are not in known.txt:\n%s", d.Name, report.KnownText(d.Sweep))
 		findings := report.Findings(&sweep.Result{Total: *d.Sweep})
-		report.WriteFindings(&b, findings, func(line string) string { return line + "\n" })
+		report.WriteFindings(&b, findings, nil, func(line string) string { return line + "\n" })
 		d.problems = append(d.problems, b.String())
 	}
 	for _, s := range d.Sweep.Shortfalls() {

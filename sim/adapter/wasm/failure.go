@@ -107,6 +107,7 @@ func (m *machine) crashFailure(err error, output string) *trace.Failure {
 
 	m.log.Add(log)
 	f := m.withLog(&trace.Failure{Property: adapter.PropertyPanic, Site: crashSite(report), Notes: notes})
+	f.OutOfMemory = m.memory.isExhausted
 	m.log.Add(report)
 	return f
 }

@@ -16,12 +16,15 @@ type memory struct {
 	data  []byte // its length is the nominal size
 	saved int    // size of the snapshot
 	grown int    // bytes added since the last save or restore
+
+	isExhausted bool // a request for more memory was refused
 }
 
 // Reallocate grows the memory to size bytes. It returns nil if that exceeds the limit.
 func (m *memory) Reallocate(size uint64) []byte {
 	grown := m.grown + int(size) - len(m.data)
 	if grown > growthMax {
+		m.isExhausted = true
 		return nil
 	}
 	m.grown = grown
@@ -39,7 +42,7 @@ func (m *memory) save() error {
 // restore resets the memory to the snapshot.
 func (m *memory) restore() error {
 	used := m.saved + m.grown
-	m.grown = 0
+	m.grown, m.isExhausted = 0, false
 	return m.revert(used)
 }
 

@@ -60,6 +60,7 @@ func TestFailures(t *testing.T) {
 			require.ErrorAs(t, err, &f)
 			require.Equal(t, test.property, f.Property)
 			require.Equal(t, test.site, f.Site)
+			require.Equal(t, test.key == "memory", f.OutOfMemory)
 			require.Contains(t, withStacks(c, f), test.note)
 			require.Contains(t, f.Notes, "printed: doing "+test.key)
 			require.Contains(t, c.(adapter.Logger).TakeLog(), "doing "+test.key)

@@ -38,11 +38,11 @@ const lockClass = (timeline, lock) => lock ? 'lock' + timeline.run.locks.findInd
 function drawHeads(timeline, lanes, layout) {
   return lanes.map(lane => {
     const {kind, name, title} = lane;
-    const full = layout.step >= 40;
+    const full = layout.step >= 46;
     const style = `left:${layout.x.get(lane)}px`;
     const color = lockClass(timeline, kind === 'lock' && name);
-    return html('span', {class: 'head ' + color, title, style},
-      full && html('small', kind), html('b', !full && {client: 'c', node: 'n'}[kind], name));
+    return html('span', {class: `head ${color} ${full ? '' : 'narrow'}`, title, style},
+      html('small', full ? kind : {client: 'c', node: 'n'}[kind]), html('b', name));
   });
 }
 
@@ -59,12 +59,19 @@ const fates = {
 
 const charWidth = 7.5; // generous estimate of a label's average character width, in pixels
 
-// fitLabel shortens a message label to fit the given width in pixels. When abbreviating a fencing token, it keeps the
-// last digits, because tokens often share a prefix.
+// Ways to shorten a message label such as "granted a #7, owner 3", mildest first. A token or an owner keeps its last
+// digits, because they often share a prefix. The owner stays longest, because it identifies the request.
+const abbreviations = [
+  [/(#|owner )[\d…]{2,}(\d{3})/g, '$1…$2'],
+  [/ #[\d…]+(?=, owner)/, ''],
+  [/ \w+(, owner| #)/, '$1'],
+  [/^[\w-]+,? (owner|#)/, '$1'],
+];
+
+// fitLabel shortens a message label to fit the given width in pixels.
 function fitLabel(label, width) {
   const room = Math.floor(width / charWidth);
-  if (label.length > room) label = label.replace(/#[\d…]{2,}(\d{3})$/, '#…$1');
-  if (label.length > room) label = label.replace(/ #[\d…]+$/, '');
+  for (const [pattern, shorter] of abbreviations) if (label.length > room) label = label.replace(pattern, shorter);
   if (label.length <= room) return label;
   return room > 3 ? label.slice(0, room - 1) + '…' : '';
 }
@@ -124,8 +131,8 @@ function drawBand(timeline, band, x, from, to, step) {
     name && svg('text', namePosition, name));
 }
 
-// drawEvent draws an event's dot or evidence badges, and its arrow if it has one.
-function drawEvent(event, layout, y, badges) {
+// drawEvent draws an event's dot or evidence badge, and its arrow if it has one.
+function drawEvent(event, layout, y, badge) {
   const {at, from, to} = positionOf(event);
   const x = layout.x.get(at);
   const shapes = [];
@@ -136,10 +143,9 @@ function drawEvent(event, layout, y, badges) {
     shapes.push(svg('path.wire', {d: `M${start + 5 * direction} ${y}H${end - 4 * direction}`}));
     shapes.push(svg('path.tip', {d: `M${end} ${y}l${-7 * direction} -3.5v7z`}));
   }
-  if (badges.length === 0) shapes.push(svg('circle.dot', {cx: x, cy: y, r: 3}));
-  badges.forEach((number, i) => shapes.push(
-    svg('circle.badge', {cx: x + i * 19, cy: y, r: 9}),
-    svg('text.badge', {x: x + i * 19, y: y + 4, 'text-anchor': 'middle'}, number)));
+  if (!badge) return [...shapes, svg('circle.dot', {cx: x, cy: y, r: 3})];
+  shapes.push(svg('circle.badge', {cx: x, cy: y, r: 9}));
+  shapes.push(svg('text.badge', {x, y: y + 4, 'text-anchor': 'middle'}, badge));
   return shapes;
 }
 
@@ -179,15 +185,18 @@ class Diagram {
 
   // shownMessages returns the messages that a visible event sends or reads, with their coordinates.
   shownMessages() {
-    const shown = new Set(this.events.map(({event}) => event.message));
+    const visible = new Set(this.events.map(({event}) => event.n));
+    const isShown = ({sent, read}) => visible.has(sent) || visible.has(read);
     const hasNode = message => connectionOf(this.timeline, message.id).node; // the node may be unknown in an excerpt
-    return this.timeline.messages.filter(message => shown.has(message.id) && hasNode(message)).map(message => {
+    return this.timeline.messages.filter(message => isShown(message) && hasNode(message)).map(message => {
       const {client, node} = connectionOf(this.timeline, message.id);
       const ends = [laneOf('client', client), laneOf('node', node)];
       if (message.from === 'node') ends.reverse();
       const [x1, x2] = ends.map(lane => this.layout.x.get(lane));
-      const y1 = this.height(message.sent);
-      return {message, x1, x2, y1, y2: message.read ? Math.max(this.height(message.read), y1 + 4) : y1 + 14};
+      // An arrow stays in the row of its visible end. Arrows that met in a fold would have overlapping labels.
+      const y1 = visible.has(message.sent) ? this.height(message.sent) : this.height(message.read) - 4;
+      const y2 = visible.has(message.read) ? this.height(message.read) : y1 + 4;
+      return {message, x1, x2, y1, y2};
     });
   }
 
@@ -211,7 +220,7 @@ class Diagram {
     }
     for (const {event, y} of this.events) {
       const kind = event.causal || timeline.causal.length === 0 ? `event ${event.kind}` : 'event aside';
-      if (near(y, y)) group(kind, event.n, drawEvent(event, this.layout, y, timeline.badges.get(event.n) ?? []));
+      if (near(y, y)) group(kind, event.n, drawEvent(event, this.layout, y, timeline.badges.get(event.n)));
     }
   }
 

@@ -1,28 +1,26 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
 
-	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/sweep"
 )
 
+// These limits keep a summary well below the 1 MiB that GitHub accepts.
 const (
-	summaryBytesMax = 900_000 // stays under GitHub's 1 MiB limit, leaving space for other steps' summaries
-	blockRunesMax   = 20_000  // longer code blocks are truncated
+	listEntriesMax = 100
+	blockRunesMax  = 50_000 // longer code blocks are truncated
 )
 
 // WriteSummary writes the report as Markdown for a GitHub job summary. If a finding fails, the output starts with the
-// top one: its violation, code, command and trace. The verdict, the earlier nights, test statistics and the status of
-// each rule follow, and then as many findings as fit in 900 kB.
+// first one in full, and a list of the others. The verdict, the earlier nights, test statistics and the status of each
+// rule follow.
 func (r *Report) WriteSummary(w io.Writer) error {
 	var b strings.Builder
-	titles := r.titles()
-	if len(r.Findings) > 0 && r.Findings[0].Fails() {
-		b.WriteString(r.topFindingMarkdown(&r.Findings[0], titles[0]))
-	}
+	b.WriteString(r.failuresMarkdown())
 	if len(r.Reasons) == 0 {
 		b.WriteString("## Passed\n\n")
 	} else {
@@ -48,43 +46,42 @@ func (r *Report) WriteSummary(w io.Writer) error {
 		b.WriteString(scorecardMarkdown(&t.Total, r.Findings))
 	}
 
-	if len(r.Findings) > 0 {
-		b.WriteString("\n### All findings\n")
-	}
-	for i, f := range r.Findings {
-		section := fmt.Sprintf("\n<details><summary>%s: %s<br>%s</summary>\n\n%s%s\n</details>\n",
-			headline(&f), escapeMarkdown(f.ID), escapeMarkdown(titles[i]), codeBlock(details(&f)), commandBlock(&f))
-		if b.Len()+len(section) > summaryBytesMax {
-			fmt.Fprintf(&b, "\n%d more findings are in findings.json.\n", len(r.Findings)-i)
-			break
-		}
-		b.WriteString(section)
+	if past := pastFindings(r.Findings); len(past) > 0 {
+		b.WriteString("\n### Earlier findings\n\n")
+		b.WriteString(listMarkdown(past, func(f *sweep.Finding) string { return escapeMarkdown(fileText(f)) }))
 	}
 
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// topFindingMarkdown renders a failing finding in full.
-func (r *Report) topFindingMarkdown(f *sweep.Finding, title string) string {
-	text := fmt.Sprintf("## Failed: %s\n\n%s%s\n\n%s", escapeMarkdown(title), codeBlock(details(f)),
-		escapeMarkdown(r.foundText(f)), commandBlock(f))
-	if trace := r.topTraceText(f); trace != "" {
-		text += "\nThe trace of this run:\n\n" + codeBlock(trace)
+// failuresMarkdown renders the first failing finding in full, and lists the others. It returns "" if none fails.
+func (r *Report) failuresMarkdown() string {
+	groups := groupsOf(r.Findings)
+	if len(groups) == 0 {
+		return ""
 	}
-	return text + "\n"
+	first := &r.Findings[0]
+	text := fmt.Sprintf("## Failed: %s\n\n%s\n\n%s%s\n", escapeMarkdown(title(first)),
+		escapeMarkdown(r.foundText(&groups[0].Finding)), codeBlock(findingText(first, r.FirstTimeline())),
+		commandBlock(first))
+	if len(groups) == 1 {
+		return text
+	}
+	return text + "### " + othersHeading + "\n\n" + listMarkdown(groups[1:], func(g *group) string {
+		return escapeMarkdown(g.String()) + ": <code>" + escapeMarkdown(cmp.Or(g.Command, noCommand)) + "</code>"
+	}) + "\n"
 }
 
-// topTraceText returns the trace of the run that illustrates the top finding f, or "" if it is not available.
-func (r *Report) topTraceText(f *sweep.Finding) string {
-	if run := r.pages[0]; run != nil {
-		return run.Timeline.Text()
+// listMarkdown renders a list of findings, with the Markdown that the entry function returns for each.
+func listMarkdown[T any](findings []T, entry func(*T) string) (text string) {
+	for i := range findings[:min(len(findings), listEntriesMax)] {
+		text += "- " + entry(&findings[i]) + "\n"
 	}
-	// The file's comment holds the trace as it was recorded, unless only a fuzzed or different run fails now.
-	if file, err := replay.Load(f.ReplayFile); err == nil && file.Step == f.Shown().Step && f.Note == "" {
-		return file.Comment
+	if more := len(findings) - listEntriesMax; more > 0 {
+		text += fmt.Sprintf("- %d more are in %s.\n", more, JSONFile)
 	}
-	return ""
+	return text
 }
 
 // codeBlock formats text as a Markdown code block. It uses indentation because the text could contain a closing fence.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
+	"ticketing/model/trace"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -228,7 +228,8 @@ func (r *Report) directoryTable() table {
 	for _, t := range r.Totals {
 		for _, s := range t.Shards {
 			rows = append(rows, []string{
-				s.Dir, s.Name(), fmt.Sprint(s.First), FormatNumber(s.Seeds), FormatNumber(s.Failed()), s.Version(),
+				s.Dir, s.Name(), fmt.Sprint(s.First), FormatNumber(s.Seeds), FormatNumber(s.Failed() - s.Unknown()),
+				s.Version(),
 			})
 		}
 	}
@@ -260,23 +261,25 @@ func (r *Report) historyTable() table {
 	return rows
 }
 
-// TablesText returns the report's directories and its earlier nights as aligned columns.
+// TablesText lists the report's directories and its earlier nights.
 func (r *Report) TablesText() string {
-	text := r.directoryTable().text()
+	text := r.directoryTable().text("%s: %s from seed %s, seeds %s, failed %s, %s")
 	if history := r.historyTable(); history != nil {
-		text += "Earlier nights:\n" + history.text()
+		text += "Earlier nights:\n" + history.text("%s: commit %s, seeds %s, findings: %s")
 	}
 	return text
 }
 
-func (t table) text() string {
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	for _, row := range t {
-		fmt.Fprintln(w, "  "+strings.Join(row, "\t"))
+// text formats the cells of each row as a wrapped line, because columns would be too wide for a terminal.
+func (t table) text(format string) (text string) {
+	for i := 1; i < len(t); i++ {
+		var cells []any
+		for _, cell := range t[i] {
+			cells = append(cells, cell)
+		}
+		text += trace.Wrap("  "+fmt.Sprintf(format, cells...), 6)
 	}
-	w.Flush() // Writing to a strings.Builder cannot fail.
-	return b.String()
+	return text
 }
 
 func (t table) markdown() string {

@@ -34,8 +34,7 @@ const compact = n => n >= 1e6 ? (n / 1e6).toPrecision(3) + ' M' : n >= 1e4 ? Mat
 const percent = (n, all) => Math.round(100 * n / all) + ' %';
 const proportion = (n, all) => n === 0 ? 'none' : n * 10 > all ? percent(n, all) : `one in ${grouped(all / n)}`;
 const bad = n => ({class: n > 0 ? 'bad' : ''});
-const bar = (part, kind = '') =>
-  html('i', {class: 'bar ' + kind}, part > 0 && html('b', {style: `width:max(1px, ${100 * part}%)`}));
+const bar = part => html('i.bar', part > 0 && html('b', {style: `width:max(1px, ${100 * part}%)`}));
 const title = (text, more) => html('h2', text, html('small', ' ' + more));
 const table = (heads, rows) => html('table',
   html('thead', html('tr', heads.map(head => html('th', {scope: 'col'}, head)))), html('tbody', rows));
@@ -53,41 +52,43 @@ function drawSteps() {
       html('pre', {style: 'white-space:pre-wrap'}, s.output ?? ''))));
 }
 
+const [first, ...others] = night.groups ?? [];
+
 function drawHeadline() {
-  const {findings, failed, missing, reasons, total: {seeds: runs, steps, operations}} = night;
-  const n = findings.filter(f => f.fails).length;
-  const headline = n === 1 ? 'One distinct failure.' : `${n} distinct failures. Start with the first.`;
+  const {failed, unknown, missing, reasons, total: {seeds: runs, steps, operations}} = night;
+  const verdict = failedSteps.length > 0 ? `${count(failedSteps.length, 'step')} did not pass.` :
+    reasons?.length > 0 ? 'Not passed.' : 'No failures.';
   return html('header',
     html('p.where', html('span', 'ticketsim'), html('span', count(runs, 'run')),
       html('span', night.night)),
-    html('h1', n > 0 ? headline : failedSteps.length > 0 ? `${count(failedSteps.length, 'step')} did not pass.` :
-      reasons?.length > 0 ? 'Not passed.' : 'No failures.'),
-    reasons?.map(reason => html('p.rule', html('b.bad', reason))),
+    html('h1', first?.title ?? verdict),
     html('p.rule', html('b', bad(failed), `${grouped(failed)} of ${grouped(runs)} runs`),
-      ` fail: ${proportion(failed, runs)}. ${compact(steps)} steps, ${compact(operations)} operations.`,
+      ` fail: ${proportion(failed, runs)}. `, unknown > 0 && `The result of ${count(unknown, 'run')} is unknown. `,
+      `${compact(steps)} steps, ${compact(operations)} operations.`,
       missing?.length > 0 && html('b.bad', ` Required probes never hit: ${missing.join(', ')}.`)));
 }
 
-function drawFinding(f, i) {
-  const scenarios = Object.entries(f.scenarios ?? {}).sort((a, b) => b[1] - a[1]);
-  const max = scenarios[0]?.[1];
-  const page = `page-${i}`;
-  const more = scenarios.length - 4;
-  return html('li', {class: f.fails ? '' : 'past'},
-    html('i.badge', i + 1),
-    html('div',
-      html('h2', hasData(page) ? button(f.title, async () => openPage(await data(page))) : f.title,
-        f.state && html('em', f.state)),
-      f.rule && html('p.rule', html('b', 'Property: '), f.rule),
-      i === 0 && f.fails && html('ul.observed', f.evidence?.map(line => html('li', line))),
-      html('p.rule', [f.found, f.file].filter(Boolean).join(' ')),
-      f.command && command(f.command)),
-    html('p.figure', html('b', grouped(f.runs)), f.runs === 1 ? 'run' : 'runs'),
-    html('p.figure', f.fails && [html('b', grouped(f.steps)), 'steps in this run']),
-    html('ul.scenarios',
-      scenarios.slice(0, 4).map(([name, n]) => html('li', html('span', name), bar(n / max, 'bad'), grouped(n))),
-      more > 0 && html('li', `and ${count(more, 'more scenario')}`)));
+// drawRun draws a finding's command, and a button that opens its run if the report has its page.
+const drawRun = f => html('div.run', f.command && command(f.command),
+  hasData(f.page) && button('open the diagram', async () => openPage(await data(f.page))));
+
+// drawGroup draws the first of a group's findings, and folds the rest.
+function drawGroup({findings: [f, ...rest]}) {
+  return [drawRun(f), rest.length > 0 && html('details',
+    html('summary', `${count(rest.length, 'other way')} in which runs fail like this`),
+    rest.map(other => [html('p', html('code', other.id), ': ', other.frequency), drawRun(other)]))];
 }
+
+function drawFindings() {
+  return [
+    first && html('section.findings', title(first.name, first.found), html('pre', night.account), drawGroup(first)),
+    others.length > 0 && html('section.findings', title('Other failures', 'possibly from the same bug'),
+      others.map(group => html('div.group', html('p', html('b', group.entry), ': ', group.title), drawGroup(group)))),
+  ];
+}
+
+// drawLines draws a section with a paragraph for each line, unless there are none.
+const drawLines = (name, lines) => lines?.length > 0 && html('section', html('h2', name), lines.map(s => html('p', s)));
 
 // drawScorecard draws the status of every rule in one sweep. Only the first scorecard, which has the most failures, is
 // initially expanded.
@@ -106,19 +107,6 @@ function drawList(name, more, rows) {
   const [heads, ...body] = rows;
   return html('section.list', title(name, more),
     table(heads, body.map(cells => html('tr', cells.map(cell => html('td', cell))))));
-}
-
-function drawScenarios() {
-  const scenarios = night.scenarios ?? [];
-  const rate = s => s.failed / s.runs;
-  const max = Math.max(...scenarios.map(rate)) || 1;
-  const rows = scenarios.sort((a, b) => rate(b) - rate(a)).map(s => html('tr',
-    html('th', {scope: 'row'}, s.name),
-    html('td', grouped(s.runs)),
-    html('td', bad(s.failed), grouped(s.failed)),
-    html('td', {title: proportion(s.failed, s.runs)}, bar(rate(s) / max, 'bad'))));
-  return html('section', title('Scenarios', 'highest failure rate first'),
-    table(['scenario', 'runs', 'failed', 'rate'], rows));
 }
 
 // probeCell draws a probe's count. If a run hit the probe, the count is a button that names the shortest such run in
@@ -163,11 +151,13 @@ function drawRules() {
 
 fill(document.getElementById('night-page'),
   drawHeadline(),
-  html('ol.findings', night.findings.map(drawFinding)),
+  drawFindings(),
+  drawLines('Why the report does not pass', night.reasons),
+  drawLines('Earlier findings', night.past),
   drawSteps(),
   drawList('Sweeps', 'a seed is valid only with its code', night.directories),
   drawList('Earlier nights', 'they do not affect the verdict', night.history),
   html('section', title('What was tested', 'in all runs'), drawSummary(night.summary)),
   html('section', title('Scorecard', 'how many seeds exercised each rule'), night.scorecards?.map(drawScorecard)),
-  html('div.halves', drawScenarios(), drawFaults()),
+  drawFaults(),
   night.core && drawRules());

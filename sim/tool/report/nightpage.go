@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 
-	"ticketing/model/rule"
 	"ticketing/sim"
 	"ticketing/sim/property"
 	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
@@ -23,10 +22,12 @@ type sweepPageData struct {
 	History     table               `json:"history"`
 	Total       sweep.Sum           `json:"total"` // totals across all sweeps, excluding findings
 	Failed      uint64              `json:"failed"`
+	Unknown     uint64              `json:"unknown"` // runs that reached a limit; not included in Failed
 	Summary     []row               `json:"summary"`
 	Scorecards  []scorecard         `json:"scorecards"`
-	Findings    []findingRow        `json:"findings"`
-	Scenarios   []scenarioRow       `json:"scenarios"`
+	Groups      []groupRow          `json:"groups"`
+	Account     string              `json:"account"` // the first finding in full, if it fails
+	Past        []string            `json:"past"`    // the replay files that no longer fail, or cannot be read
 	ProbeRuns   map[string]probeRun `json:"probe_runs"`
 	Core        bool                `json:"core"`    // whether the core was swept; if so, its coverage is shown
 	Missing     []string            `json:"missing"` // required coverage probes that were never hit
@@ -39,24 +40,23 @@ type scorecard struct {
 	Rows  []scoreRow `json:"rows"`
 }
 
+// A groupRow presents a [group].
+type groupRow struct {
+	Name     string       `json:"name"`
+	Entry    string       `json:"entry"` // see [group.String]
+	Title    string       `json:"title"`
+	Found    string       `json:"found"` // see [Report.foundText]
+	Findings []findingRow `json:"findings"`
+}
+
 type findingRow struct {
-	*sweep.Finding
-	Title string `json:"title"`
-	Fails bool   `json:"fails"`
-	State string `json:"state"` // headline; empty if the finding fails
-	File  string `json:"file"`  // result of running the replay file; see fileText
-	Rule  string `json:"rule"`  // text of the violated rule or property
-	Steps int64  `json:"steps"` // length of the run that is shown
-
-	Found    string   `json:"found"` // see [Report.foundText]
-	Evidence []string `json:"evidence"`
+	ID        string `json:"id"`
+	Frequency string `json:"frequency"`
+	Command   string `json:"command"`
+	Page      string `json:"page"` // names the data block that holds its run page, if the report has one
 }
 
-type scenarioRow struct {
-	Name   string `json:"name"`
-	Runs   uint64 `json:"runs"`
-	Failed uint64 `json:"failed"`
-}
+func pageName(finding int) string { return fmt.Sprint("page-", finding) }
 
 // runPagesMax is the number of findings whose run pages are embedded in a report.
 const runPagesMax = 20
@@ -67,7 +67,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{Title: "ticketsim: sweep report"}
 	data := sweepPageData{
 		Night: r.NightText(), Directories: r.directoryTable(), History: r.historyTable(),
-		JobSteps: r.Steps, Findings: []findingRow{}, ProbeRuns: probeRuns(r.Totals),
+		JobSteps: r.Steps, ProbeRuns: probeRuns(r.Totals),
 	}
 
 	sum := &data.Total
@@ -77,38 +77,30 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		for _, s := range t.Shards {
 			data.Missing = append(data.Missing, s.NotCovered()...)
 		}
-		data.Scenarios = append(data.Scenarios, scenarioRows(&t.Total)...)
 		data.Scorecards = append(data.Scorecards, scorecard{Label: t.Name, Rows: scoreRows(&t.Total, r.Findings)})
 		data.Summary = append(data.Summary, knownRows(&t.Total)...)
 		sum.Add(&t.Sum)
 		clients = addOnce(clients, t.ClientName())
 	}
-	data.Failed = sum.Failed()
+	data.Failed, data.Unknown = sum.Failed()-sum.Unknown(), sum.Unknown()
 	data.Summary = slices.Concat(detailRows(&sum.Summary, clients...), otherFailureRows(sum.Findings), data.Summary)
 	sum.Findings, sum.ProbeRuns = nil, nil
 
 	for _, reason := range r.Reasons {
 		data.Reasons = append(data.Reasons, sentence(reason))
 	}
-	titles := r.titles()
-	for i, f := range r.Findings {
-		violated, _ := property.Find(f.Example.Property)
-		row := findingRow{
-			Finding: &f, Title: titles[i], Rule: violated.Statement, Fails: f.Fails(), File: fileText(&f),
-			Steps: f.Shown().Length(), Evidence: slices.Concat(f.Shown().Evidence, fileNotes(&f)),
-		}
-		if row.Fails {
-			row.Found = r.foundText(&f)
-		} else {
-			row.State = headline(&f)
-		}
-		data.Findings = append(data.Findings, row)
+	data.Groups = r.groupRows()
+	if data.Groups != nil {
+		data.Account = findingText(&r.Findings[0], r.FirstTimeline())
+	}
+	for _, f := range pastFindings(r.Findings) {
+		data.Past = append(data.Past, fileText(&f))
 	}
 	for i, run := range r.pages {
 		if run == nil {
 			continue
 		}
-		if err := p.add(fmt.Sprint("page-", i), run.Write); err != nil {
+		if err := p.add(pageName(i), run.Write); err != nil {
 			return err
 		}
 	}
@@ -119,40 +111,21 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	return p.write(w, "night.html", "page.css", "night.css", "lib.js", "night.js")
 }
 
-// titles returns a sentence for each finding that says what went wrong, and that differs from all the others.
-func (r *Report) titles() []string {
-	titles := make([]string, len(r.Findings))
-	for i, f := range r.Findings {
-		titles[i] = cmp.Or(f.Shown().Title(), f.ID)
-	}
-
-	// Findings can share a rule, or even an ID. Add only what it takes to tell them apart.
-	for _, detail := range []func(*sweep.Finding) string{
-		observation,
-		func(f *sweep.Finding) string { return " (client " + f.Example.ClientName() + ")" },
-		func(f *sweep.Finding) string { return " (" + f.ID + onBuild(f) + ")" },
-	} {
-		before := slices.Clone(titles)
-		for i := range titles {
-			own := detail(&r.Findings[i])
-			for j := range titles {
-				if before[j] == before[i] && detail(&r.Findings[j]) != own {
-					titles[i] = before[i] + own
-				}
-			}
+func (r *Report) groupRows() (rows []groupRow) {
+	for _, g := range groupsOf(r.Findings) {
+		row := groupRow{Name: g.name, Entry: g.String(), Title: title(&g.Finding), Found: r.foundText(&g.Finding)}
+		for _, i := range g.members {
+			f := &r.Findings[i]
+			row.Findings = append(row.Findings, findingRow{f.ID, frequency(f), f.Command, pageName(i)})
 		}
+		rows = append(rows, row)
 	}
-	return titles
+	return rows
 }
 
-// observation returns the note that says how f violates its rule, as a suffix for its title. It returns "" if f is not
-// about a rule.
-func observation(f *sweep.Finding) string {
-	evidence := f.Shown().Evidence // An event, and then the notes about it.
-	if rule.SetOf(f.Example.Property) == 0 || len(evidence) < 2 {
-		return ""
-	}
-	return " " + sentence(evidence[1])
+// title returns a sentence that says what went wrong in a failing finding.
+func title(f *sweep.Finding) string {
+	return cmp.Or(f.Shown().Title(), sentence(VerdictText(f.Shown())))
 }
 
 // sentence adds a period to text, and capitalizes it unless it begins with a path or another name.
@@ -178,16 +151,24 @@ func (r *Report) foundText(f *sweep.Finding) string {
 // run reaches a limit of the host. The report can still be written then, without the remaining pages.
 func (r *Report) DrawFindings(s *session.Session) (err error) {
 	for i, f := range r.Findings[:min(len(r.Findings), runPagesMax)] {
-		if r.pages[i], err = drawFinding(s, &f); err != nil {
+		if r.pages[i], err = DrawFinding(s, &f); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// drawFinding returns the page of the run that illustrates a finding. It returns nil if s cannot run the finding's
+// FirstTimeline returns the timeline of the first finding, or nil if [Report.DrawFindings] has not drawn it.
+func (r *Report) FirstTimeline() *timeline.Timeline {
+	if r.pages[0] == nil {
+		return nil
+	}
+	return r.pages[0].Timeline
+}
+
+// DrawFinding returns the page of the run that illustrates a finding. It returns nil if s cannot run the finding's
 // replay file, or does not get the run that the finding describes, as can happen with a different build.
-func drawFinding(s *session.Session, f *sweep.Finding) (*Run, error) {
+func DrawFinding(s *session.Session, f *sweep.Finding) (*Run, error) {
 	file, err := replay.Load(f.ReplayFile)
 	if err != nil || !f.Fails() || !s.CanRun(file.Spec) {
 		return nil, nil
@@ -210,20 +191,9 @@ func drawFinding(s *session.Session, f *sweep.Finding) (*Run, error) {
 		return nil, err
 	}
 	run.Timeline.Run.Command = f.Command
+	if f.Shrunk {
+		run.Timeline.Run.Shrunk = f.Example.Length()
+	}
 	run.History = "" // Twenty visualizations would make the report slow to load.
 	return run, nil
-}
-
-// scenarioRows breaks a total down by scenario.
-func scenarioRows(t *sweep.Total) (rows []scenarioRow) {
-	for _, name := range slices.Sorted(maps.Keys(t.Scenarios)) {
-		s := t.Spec
-		s.Scenario = name
-		row := scenarioRow{Name: s.Label(), Runs: t.Scenarios[name]}
-		for _, f := range t.Findings {
-			row.Failed += f.Scenarios[name]
-		}
-		rows = append(rows, row)
-	}
-	return rows
 }

@@ -46,12 +46,13 @@ func TestRunPage(t *testing.T) {
 	slow := *leaky
 	slow.Cost = 100 // a small budget for shrinking suffices
 	s := session.New(&slow)
-	var whole *replay.File
+	var whole replay.Recording
 	seedtest.Find(t, 1000, "fails between steps 50 and 500", func(seed uint64) bool {
 		var err error
-		whole, _, err = replay.Record(s, seed, sim.Config{Spec: sim.Spec{Scenario: "leader-storm", Ops: 32}})
+		config := sim.Config{Spec: sim.Spec{Scenario: "leader-storm", Ops: 32}}
+		whole.File, whole.Result, err = replay.Record(s, seed, config)
 		require.NoError(t, err)
-		return whole.Verdict == sim.Violation && whole.Step > 50 && whole.Step < 500
+		return whole.File.Verdict == sim.Violation && whole.File.Step > 50 && whole.File.Step < 500
 	})
 	short, _, err := s.Shrink(context.Background(), whole)
 	require.NoError(t, err)

@@ -1,6 +1,6 @@
 // Package report renders the results of simulations and sweeps.
 //
-//   - [Describe] and [WriteFindings] produce text for a terminal.
+//   - [RunText] and [WriteFindings] produce text for a terminal.
 //   - A [Report] presents the results of sweeps and other CI steps as Markdown, JUnit XML, JSON and HTML.
 //   - [Explain] builds the HTML page for a single run.
 //

@@ -5,6 +5,7 @@ import (
 	"encoding/xml"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,7 +18,6 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/scenario"
-	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
 	"ticketing/sim/tool/session"
@@ -131,12 +131,17 @@ func TestCommandsKeepTheScenario(t *testing.T) {
 	require.Regexp(t, "^found values .*"+want+".*\nfound match .*"+want, announced.String())
 }
 
-func TestLimitIsNotAnnouncedOrRemembered(t *testing.T) {
+func TestLimitIsNotAFailure(t *testing.T) {
 	result := &sweep.Result{}
 	result.Findings = []sweep.Finding{{ID: "steps", Runs: 1, Example: sim.Result{Verdict: sim.Unknown}}}
 	var announced strings.Builder
 	(&Announcer{Out: &announced}).Update(&result.Total)
 	require.Empty(t, announced.String())
+
+	text := &strings.Builder{}
+	text.WriteString(SummaryText(&result.Total, false))
+	WriteFindings(text, result.Findings, nil, func(line string) string { return line + "\n" })
+	require.NotRegexp(t, "(?i)fail", text.String())
 
 	var r Report
 	r.addHistory(result)
@@ -151,22 +156,12 @@ func TestFileWithOnlyASeedIsPointedOut(t *testing.T) {
 	require.Contains(t, details(&f), "valid only for this code")
 }
 
-func TestScenarioRowsAreCounts(t *testing.T) {
-	total, err := sweep.Run(t.Context(), sweep.Options{Spec: sim.Spec{Ops: 4}, Seeds: sweep.Range{To: 30}, Workers: 1})
-	require.NoError(t, err)
-	var runs uint64
-	for _, row := range scenarioRows(total) {
-		runs += row.Runs
-	}
-	require.EqualValues(t, 30, runs)
-}
-
 // The summary stays below GitHub's limit of 1 MiB and renders no evidence as markup.
 func TestSummaryEscapesEvidence(t *testing.T) {
 	var b strings.Builder
 	require.NoError(t, hostileReport(200).WriteSummary(&b))
 	require.Less(t, b.Len(), 1<<20)
-	require.Contains(t, b.String(), " more findings are in findings.json.")
+	require.Contains(t, b.String(), " more are in findings.json.")
 	inCode := false
 	for line := range strings.Lines(b.String()) {
 		if strings.HasPrefix(line, "```") {
@@ -208,40 +203,50 @@ func TestFormatNumber(t *testing.T) {
 	}
 }
 
-func TestTitlesDiffer(t *testing.T) {
-	finding := func(id, client, function string, evidence ...string) sweep.Finding {
+func TestOneEntryForEachRule(t *testing.T) {
+	r := &Report{}
+	add := func(id, client, function string) {
 		property, _, _ := strings.Cut(id, ":")
-		return sweep.Finding{ID: id, Runs: 1, Example: sim.Result{
-			Spec: sim.Spec{Client: client}, Verdict: sim.Violation, Property: property, Function: function,
-			Evidence: evidence,
-		}}
+		r.Findings = append(r.Findings, sweep.Finding{
+			ID: id, Runs: 2, Command: fmt.Sprint("command-", len(r.Findings)),
+			Example: sim.Result{
+				Spec: sim.Spec{Client: client}, Verdict: sim.Violation, Property: property, Function: function,
+				Evidence: []string{"what happened"},
+			},
+		})
 	}
-	r := &Report{Findings: []sweep.Finding{
-		finding("panic:a", "", "pkg.a", "index out of range"),
-		finding("panic:b", "", "pkg.b", "panic: nil map"),
-		finding("cancel:a", "", "", "an event", "it was sent"),
-		finding("cancel:b", "", "", "an event", "it stayed open"),
-		finding("cancel:c", "", "", "an event", "it stayed open"),
-		finding("overlap", "", ""),
-		finding("overlap", "full", ""),
-	}}
-	cancel, _ := property.Find("cancel")
-	want := []string{
-		"The client panicked in pkg.a: index out of range.",
-		"The client panicked in pkg.b: nil map.",
-		cancel.Title + " It was sent.",
-		cancel.Title + " It stayed open. (cancel:b)",
-		cancel.Title + " It stayed open. (cancel:c)",
-		"Two callers held the same lock at the same time. (client core)",
-		"Two callers held the same lock at the same time. (client full)",
-	}
-	require.Equal(t, want, r.titles())
+	add("cancel:a", "", "")
+	add("panic:a", "", "pkg.a")
+	add("values:a", "", "")
+	add("cancel:b", "", "")
+	add("values:b", "", "")
+	add("panic:b", "", "pkg.b")
+	add("values:a", "full", "")
 
-	var summary strings.Builder
+	var text, summary strings.Builder
+	WriteFindings(&text, r.Findings, nil, func(line string) string { return line + "\n" })
+	require.Regexp(t, `(?s)^
+Other failures, possibly from the same bug:
+  panic in pkg.a in 2 seeds: command-1
+  values in 4 seeds: command-2
+  panic in pkg.b in 2 seeds: command-5
+  values of client full in 2 seeds: command-6
+
+4 runs fail like seed 0:
+FAIL: what happened
+.*violation of cancel: .*
+command-0
+$`, text.String())
+
 	require.NoError(t, r.WriteSummary(&summary))
-	for _, title := range want {
-		require.Contains(t, summary.String(), escapeMarkdown(title)+"</summary>")
+	require.Equal(t, []string{"command-0", "command-1", "command-2", "command-5", "command-6"},
+		regexp.MustCompile(`command-\d`).FindAllString(summary.String(), -1))
+
+	onPage := 0
+	for _, row := range r.groupRows() {
+		onPage += len(row.Findings)
 	}
+	require.Len(t, r.Findings, onPage, "the page reaches every finding")
 }
 
 func TestSentence(t *testing.T) {
@@ -249,12 +254,10 @@ func TestSentence(t *testing.T) {
 	require.Equal(t, "out/shard-0: 1 seed failed.", sentence("out/shard-0: 1 seed failed"))
 }
 
-func TestOmittedFindingsSayWhetherTheyFail(t *testing.T) {
-	findings := slices.Repeat([]sweep.Finding{{ID: "old", Replay: session.Passes}}, textFindingsMax+5)
+func TestPastFindingsNeverHideAFailure(t *testing.T) {
+	findings := slices.Repeat([]sweep.Finding{{ID: "old", Replay: session.Passes}}, pastFindingsMax+5)
+	findings[0] = sweep.Finding{Runs: 1, Command: "the command"}
 	var text strings.Builder
-	WriteFindings(&text, findings, func(line string) string { return line + "\n" })
-	require.Contains(t, text.String(), "\n5 more replay files of earlier findings, now passing: ")
-
-	findings[0].Runs = 1
-	require.Equal(t, "1 more finding, and 2 replay files of earlier findings, now passing", restText(findings[:3]))
+	WriteFindings(&text, findings, nil, func(line string) string { return line + "\n" })
+	require.Regexp(t, "(?s)\n4 more replay files of earlier findings: .*\nthe command\n$", text.String())
 }

@@ -7,7 +7,6 @@ const visualization = await data('history'); // Porcupine's visualization, as an
 const plot = JSON.parse(await data('plot')); // latency plot, or null
 const byId = id => document.getElementById(id);
 const shortRun = 40; // runs with at most this many events have no overview strip and no lock or client filters
-const tinyRun = 20; // a run with at most this many events starts with all of them visible
 
 // page is the state of the user interface.
 const page = {
@@ -22,7 +21,7 @@ const idOf = n => `event-${n}`;
 const itemOf = n => document.getElementById(idOf(n));
 const lastEvidence = ({evidence, events}) => Math.max(0, ...evidence.map(item => item.event ?? 0)) || events.length;
 
-// makeViews returns the event filters. The last one shows everything.
+// makeViews returns the event filters. The page opens with the first, which shows the same events as the terminal.
 function makeViews() {
   const {excerpt} = timeline.run;
   const all = excerpt ? `steps ${excerpt.first_step} to ${excerpt.last_step}` : 'everything';
@@ -33,21 +32,17 @@ function makeViews() {
       ...locks.map(({name}) => ({name: 'lock ' + name, shows: event => event.lock === name})),
       ...[...timeline.clients].sort().map(name => ({name: 'client ' + name, shows: event => event.client === name})));
   }
-  if (timeline.causal.length > 0) {
-    const name = `leading to the failure: ${count(timeline.causal.length, 'event')}`;
-    views.unshift({name, shows: event => event.causal});
-  }
+  const shown = timeline.events.filter(event => event.shown).length;
+  if (shown > 0) views.unshift({name: `main events: ${grouped(shown)}`, shows: event => event.shown});
   return views;
 }
 
 const views = makeViews();
 
-// drawEvidence draws each piece of evidence with a link to its step.
-function drawEvidence({evidence, events}) {
-  return evidence.map(({text, event, number}) => {
-    const step = event && html('a', {href: '#' + idOf(event)}, `step ${events[event - 1].step}`);
-    return html('p', event && badge(number), html('span', keepUnits(text), ' ', step));
-  });
+// drawCited draws a link to each event that the failure cites.
+function drawCited({badges, events}) {
+  const link = ([n, number]) => html('a', {href: '#' + idOf(n)}, badge(number), `step ${events[n - 1].step}`);
+  return badges.size > 0 && html('p.links', [...badges].map(link));
 }
 
 const badge = number => html('i.badge', {title: `evidence ${number}`}, number);
@@ -62,10 +57,9 @@ function drawHeader() {
       run.driver && html('span', `driver ${run.driver}`),
       run.property && html('span', verdict, html('b', run.property))),
     html('h1', keepUnits(run.title ?? 'This run passes.')),
-    run.statement && html('p.rule', html('b', 'Property: '), run.statement),
-    html('div.evidence',
-      drawEvidence(timeline),
-      run.command && command(run.command)),
+    html('div.evidence', run.explanation?.map(line => html('p', keepUnits(line))), drawCited(timeline)),
+    run.statement && html('p.rule', html('b', `Rule ${run.property}: `), run.statement),
+    run.command && command(run.command),
     html('details.tested', html('summary', 'What this run tested, and its parameters'),
       drawSummary(summary)));
 }
@@ -113,14 +107,13 @@ function drawRow(row) {
   if (row.hidden) return drawFold(row);
   if (row.log) return drawLog(row.log);
   const {event, starts} = row;
-  const numbers = timeline.badges.get(event.n) ?? [];
-  const text = numbers.length > 0 ? event.text : event.brief ?? event.text; // never abbreviate evidence
+  const number = timeline.badges.get(event.n);
 
   const item = html('li.line', {id: idOf(event.n), tabindex: -1},
     html('a', {href: '#' + idOf(event.n), tabindex: -1, title: 'link to this event'}, starts ? event.step : '#'),
-    numbers.map(badge), html('span', keepUnits(text)));
+    number && badge(number), html('span', keepUnits(event.brief)));
   item.classList.toggle('starts', starts);
-  item.classList.toggle('cited', numbers.length > 0);
+  item.classList.toggle('cited', number !== undefined);
   item.classList.toggle('want', event.kind === 'want');
   item.classList.toggle('fault', event.fault !== undefined);
   item.classList.toggle('aside', !event.causal && timeline.causal.length > 0);
@@ -261,7 +254,7 @@ byId('lines').addEventListener('pointermove', move => {
 });
 
 drawLegend();
-page.view = views.at(timeline.events.length > tinyRun ? 0 : -1);
+page.view = views[0];
 page.current = lastEvidence(timeline);
 drawHeader();
 drawOverview();

@@ -86,12 +86,19 @@ func detailRows(s *summary.Summary, clients ...string) []row {
 
 // otherFailureRows counts the failing seeds that neither Porcupine's row nor a rule's accounts for, such as panics.
 func otherFailureRows(findings []sweep.Finding) []row {
-	runs := map[string]uint64{}
+	failed, unknown := map[string]uint64{}, map[string]uint64{}
 	for _, f := range findings {
-		if id := f.Example.Property; rule.SetOf(id) == 0 && !property.OfHistory(id) {
-			runs[id] += f.Runs
+		if id := f.Example.Property; f.IsLimit() {
+			unknown[id] += f.Runs
+		} else if rule.SetOf(id) == 0 && !property.OfHistory(id) {
+			failed[id] += f.Runs
 		}
 	}
+	return append(otherRows("failed:", failed), otherRows("unknown:", unknown)...)
+}
+
+// otherRows returns a row that lists the given numbers of seeds by property or limit, or nil if there are none.
+func otherRows(heading string, runs map[string]uint64) []row {
 	var items []string
 	for _, id := range slices.Sorted(maps.Keys(runs)) {
 		items = append(items, id+" in "+Plural(runs[id], "seed"))
@@ -99,7 +106,7 @@ func otherFailureRows(findings []sweep.Finding) []row {
 	if items == nil {
 		return nil
 	}
-	return []row{{Label: "other", Heading: "failed:", Items: items}}
+	return []row{{Label: "other", Heading: heading, Items: items}}
 }
 
 // totalRows returns the detailed rows for a sweep in a report.
@@ -203,12 +210,12 @@ func rowsText(rows []row) (text string) {
 		}
 
 		for i, part := range parts {
-			if indent+len(part) <= trace.NarrowColumns || strings.HasPrefix(part, Program) {
+			if indent+len(part) <= trace.Columns || strings.HasPrefix(part, Program) {
 				parts[i] = strings.ReplaceAll(part, " ", trace.NoBreak)
 			}
 		}
 		line := strings.TrimSuffix(strings.Join(parts, " "), ",")
-		text += trace.WrapNarrow(fmt.Sprintf("  %-10s  %s", r.Label, line), indent)
+		text += trace.Wrap(fmt.Sprintf("  %-10s  %s", r.Label, line), indent)
 	}
 	return text
 }

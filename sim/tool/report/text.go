@@ -3,12 +3,12 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/property"
@@ -18,38 +18,85 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// Describe returns a multi-line description of a failure: the verdict, the violated property, the evidence, and the
-// step and simulated time at which it was detected.
+// RunText returns the account of a run that did not pass: its size, its events, and then its explanation.
+func RunText(t *timeline.Timeline) string {
+	return SizeText(&t.Result, t.Run.Nodes, t.Run.Clients, t.Run.Shrunk) + t.Text() + ExplanationText(t)
+}
+
+// SizeText returns the line that gives a run's size and the faults that occur in it. shrunkFrom is the number of steps
+// before shrinking, or 0.
+func SizeText(r *sim.Result, nodes, clients int, shrunkFrom int64) string {
+	length := Plural(r.Length(), "step")
+	if !r.Fails() { // It goes on after a fault of the server that is meant to be caught.
+		length = Plural(r.Steps, "step")
+	}
+	if shrunkFrom > 0 {
+		length = shrunkText(shrunkFrom, r.Length())
+	}
+
+	var names []string
+	for f := range fault.All {
+		if r.Injected[f] {
+			names = append(names, f.String())
+		}
+	}
+	faults := "no faults"
+	if len(names) > 0 {
+		faults = "faults: " + strings.Join(names, ", ")
+	}
+	cluster := Plural(nodes, "node") + ", " + Plural(clients, "client")
+	return trace.Wrap(length+"; "+cluster+"; "+faults, 4)
+}
+
+func shrunkText(from, to int64) string {
+	return fmt.Sprintf("shrunk from %s to %s", Plural(from, "step"), FormatNumber(to))
+}
+
+// ExplanationText returns the lines that follow the events of a run that did not pass: how to get a shorter run if that
+// may help, what happened, and the property.
+func ExplanationText(t *timeline.Timeline) (text string) {
+	switch {
+	case t.Run.ShrinkNote != "":
+		text = trace.Wrap(t.Run.ShrinkNote, 4)
+	case !t.IsLong || session.CheckShrinkable(&t.Result) != nil:
+	case t.Run.Shrunk > 0:
+		text = "a higher --shrink-effort may find a shorter run\n"
+	default:
+		text = "run --shrink may find a shorter run\n"
+	}
+	return text + "\n" + explanation(&t.Result, t.Run.Explanation)
+}
+
+// Describe explains a failure whose events are not shown: what happened, in which step, and the violated property.
 func Describe(r *sim.Result) string {
-	text := fmt.Sprintf("%v of %s", r.Verdict, r.Property)
+	when := fmt.Sprintf("in step %d, at %s s", r.Step, trace.Seconds(r.At))
+	return explanation(r, append(slices.Clip(r.Evidence), when))
+}
+
+// explanation formats the lines that say what happened in r, followed by the violated property.
+func explanation(r *sim.Result, lines []string) (text string) {
+	prefix := "FAIL: "
+	if r.Verdict == sim.Unknown || !r.Fails() {
+		prefix = ""
+	}
+	for _, line := range lines {
+		text += trace.Wrap(prefix+line, 8)
+		prefix = "    "
+	}
+
+	verdict := VerdictText(r)
 	if p, ok := property.Find(r.Property); ok {
-		text += ": " + p.Statement
+		verdict += ": " + p.Statement
 	}
-	text = trace.WrapNarrow(text, 8)
-	for _, line := range r.Evidence {
-		text += trace.WrapNarrow("    "+line, 8)
-	}
-	return fmt.Sprintf("%s    in step %d, at %s s\n", text, r.Step, trace.Seconds(r.At))
+	return text + trace.Wrap(verdict, 4)
 }
 
-// ShrunkText describes how one run was shrunk to another, as in "shrunk from 300 steps to 12".
-func ShrunkText(from, to *sim.Result) string {
-	text := fmt.Sprintf("shrunk from %s to %s", Plural(from.Length(), "step"), FormatNumber(to.Length()))
-	if to.Scenario != from.Scenario {
-		text += fmt.Sprintf(", in the scenario %s instead of %s", to.Scenario, from.Scenario)
+// VerdictText names the verdict of a run that did not pass, and its property or limit, as in "violation of no-fifo".
+func VerdictText(r *sim.Result) string {
+	if r.Verdict == sim.Unknown {
+		return "unknown: the run reached its limit of " + r.Property
 	}
-	return text
-}
-
-// fileNotes returns the lines that say how f's example was shrunk and saved, if there is anything to say.
-func fileNotes(f *sweep.Finding) (lines []string) {
-	if f.Shrunk {
-		lines = append(lines, ShrunkText(&f.Example, f.Recorded))
-	}
-	if f.SeedOnly {
-		lines = append(lines, seedOnlyNote)
-	}
-	return lines
+	return fmt.Sprintf("%v of %s", r.Verdict, r.Property)
 }
 
 const seedOnlyNote = "its replay file stores only a seed, and is valid only for this code"
@@ -65,59 +112,16 @@ func logText(r *sim.Result) (text string) {
 	return text
 }
 
-// Comment is a [sweep.CommentFunc]. It returns the timeline of f, followed by the description of its result.
+// Comment is a [sweep.CommentFunc]. It returns the [RunText] of f.
 func Comment(s *session.Session, f *replay.File, res *sim.Result) (string, error) {
 	if res.Crashed() || f.Seeded { // Recording a timeline would repeat a crash or a very long run, which takes seconds.
-		return Describe(res) + logText(res), nil
+		return logText(res) + Describe(res), nil
 	}
 	events, err := timeline.Of(s, f)
 	if err != nil {
 		return "", err
 	}
-	return events.Text() + Describe(res), nil
-}
-
-// textFindingsMax keeps the output of WriteFindings on one screen.
-const textFindingsMax = 6
-
-// WriteFindings writes up to six of the given [Findings] as text. Those that still fail are followed by their
-// commands. Only the first finding is described in full, and only if it still fails. Write errors are ignored.
-// The line function formats each headline, including its newline.
-func WriteFindings(w io.Writer, findings []sweep.Finding, line func(string) string) {
-	separator := "\n"
-	for i, f := range findings {
-		fmt.Fprint(w, separator)
-		separator = ""
-
-		switch {
-		case i == textFindingsMax:
-			fmt.Fprintf(w, "%s: use --json to see them all\n", restText(findings[i:]))
-			return
-		case i == 0 && f.Fails():
-			fmt.Fprintf(w, "%s%s%s\n", line(headline(&f)+":"), details(&f), cmp.Or(f.Command, noCommand))
-			separator = "\n"
-		default:
-			fmt.Fprintf(w, "%s    %s\n", line(headline(&f)+": "+f.ID), cmp.Or(f.Command, fileText(&f), noCommand))
-		}
-	}
-}
-
-// restText counts the findings that a list leaves out, and says how many of them no longer fail.
-func restText(findings []sweep.Finding) string {
-	past := 0
-	for _, f := range findings {
-		if !f.Fails() && f.Replay != session.Unreadable {
-			past++
-		}
-	}
-	switch past {
-	case 0:
-		return Plural(len(findings), "more finding")
-	case len(findings):
-		return Plural(past, "more replay file") + " of earlier findings, now passing"
-	}
-	return fmt.Sprintf("%s, and %s of earlier findings, now passing",
-		Plural(len(findings)-past, "more finding"), Plural(past, "replay file"))
+	return RunText(events), nil
 }
 
 const noCommand = "no seed or replay file reproduces this by itself"
@@ -136,10 +140,12 @@ func frequency(f *sweep.Finding) string {
 	if showsFile(f) {
 		example = "an earlier finding"
 	}
-	switch f.Runs {
-	case 0:
+	switch {
+	case f.Runs == 0:
 		return "replay of an earlier finding: " + string(f.Replay)
-	case 1:
+	case f.IsLimit():
+		return Plural(f.Runs, "run") + " with an unknown result, like " + example
+	case f.Runs == 1:
 		return "1 run fails like " + example
 	}
 	return FormatNumber(f.Runs) + " runs fail like " + example
@@ -153,27 +159,37 @@ func onBuild(f *sweep.Finding) string {
 	return fmt.Sprintf(" on build %v", f.Build)
 }
 
-// details returns the lines that explain a finding.
+// details returns the lines that explain a finding in JUnit XML.
 func details(f *sweep.Finding) string {
 	if !f.Fails() {
 		return fileText(f) + "\n"
 	}
-	text := Describe(f.Shown()) + logText(f.Shown())
-	for _, note := range fileNotes(f) {
-		text += trace.WrapNarrow("    "+note, 8)
+	text := logText(f.Shown()) + Describe(f.Shown())
+	if f.Shrunk {
+		text += "    " + shrunkText(f.Example.Length(), f.Recorded.Length()) + "\n"
+	}
+	text += notesText(f)
+	if f.Runs > 0 {
+		text += trace.Wrap("    runs by scenario: "+runsByScenario(f), 8)
+	}
+	return text
+}
+
+// notesText returns the caveats about the run that illustrates a failing finding, as indented lines.
+func notesText(f *sweep.Finding) (text string) {
+	if f.SeedOnly {
+		text += "    " + seedOnlyNote + "\n"
 	}
 	if f.Runs == 0 {
-		text += "    its ID is " + f.ID + "\n" // The summary lists only the IDs that seeds hit.
-		if f.Note != "" {
-			text += trace.WrapNarrow("    "+fileText(f), 8)
-		}
-		return text
+		text += trace.Wrap("    its ID is "+f.ID, 8) // The summary lists only the IDs that seeds hit.
 	}
-	runs := "    runs by scenario: " + runsByScenario(f)
+	if f.Runs == 0 && f.Note != "" {
+		text += trace.Wrap("    "+fileText(f), 8)
+	}
 	if f.FaultyServer && f.Recorded == nil { // A shrunk run has a faulty server only if the failure seems to need one.
-		runs += "; all of these runs had a faulty server, so use --shrink to see whether the failure depends on it"
+		text += trace.Wrap("    all of these runs had a faulty server, so the failure may depend on it", 8)
 	}
-	return text + trace.WrapNarrow(runs, 8)
+	return text
 }
 
 // fileText describes the result of replaying f's file. If the sweep's own seeds hit f, it returns "".

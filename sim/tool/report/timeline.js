@@ -25,11 +25,9 @@ function readTimeline(text) {
   // The events of the fully recorded steps. Before these steps, a long run keeps only events relevant to the failure.
   timeline.complete = timeline.events.filter(event => event.step >= (timeline.run.excerpt?.first_step ?? 0));
   timeline.causal = timeline.events.filter(event => event.causal);
-  timeline.badges = new Map(); // event number -> numbers of the evidence that cites it
-  timeline.evidence.filter(item => item.event).forEach((item, i) => {
-    item.number = i + 1;
-    timeline.badges.set(item.event, [...timeline.badges.get(item.event) ?? [], item.number]);
-  });
+  // The numbers of the events that the failure cites, each with its own number, in the order of the run.
+  const cited = new Set(timeline.evidence.map(item => item.event).filter(Boolean));
+  timeline.badges = new Map([...cited].sort((a, b) => a - b).map((n, i) => [n, i + 1]));
   timeline.bands = bandsOf(timeline);
   return timeline;
 }

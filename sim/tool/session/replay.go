@@ -10,6 +10,7 @@ import (
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/property"
+	"ticketing/sim/tool/internal/worker"
 	"ticketing/sim/tool/replay"
 )
 
@@ -156,7 +157,6 @@ func (s *Session) fuzz(f *replay.File, own replay.Recording) (Replayed, error) {
 const (
 	fuzzedRunsMax     = 1000
 	fuzzedRunsMin     = 30      // minimum even for slow clients, unless the runs are long
-	fuzzedCrashesMax  = 5       // runs that crash or hang
 	fuzzedDivisor     = 10      // fuzzing budget = shrink budget / fuzzedDivisor (about a second for the core)
 	recordableSteps   = 100_000 // runs up to this length always fit in a replay file
 	fuzzedStepsMargin = 1000    // a run's step limit is twice the recorded length plus this margin
@@ -265,7 +265,7 @@ func (x *search) failsFile(res *sim.Result) bool {
 
 // hasBudget reports whether the search is still within its crash, run and step limits.
 func (x *search) hasBudget() bool {
-	if x.crashes == fuzzedCrashesMax { // Each crash can take seconds.
+	if x.crashes == worker.CrashesMax { // Each crash can take seconds.
 		return false
 	}
 

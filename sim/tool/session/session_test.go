@@ -2,6 +2,7 @@ package session_test
 
 import (
 	"context"
+	"math"
 	"slices"
 	"testing"
 
@@ -16,6 +17,7 @@ import (
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/internal/worker"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
@@ -61,18 +63,20 @@ func frugal(a *adapter.Adapter) *session.Session {
 func TestFailureIsShrunkAndExplained(t *testing.T) {
 	s := frugal(buggy)
 	long := failing(t, s)
-	short, _, err := s.Shrink(context.Background(), long)
+	whole, err := long.Replay(s, sim.Config{})
+	require.NoError(t, err)
+	short, _, err := s.Shrink(context.Background(), whole)
 	require.NoError(t, err)
 	require.Less(t, short.File.Step, long.Step)
 	require.Equal(t, long.Property, short.File.Property)
 	require.Equal(t, long.Symptom, short.File.Symptom)
 	events, err := timeline.Of(s, short.File)
 	require.NoError(t, err)
-	require.Contains(t, events.Text(), "0.000000  ")
+	require.Contains(t, events.Text(), " calls acquire: ")
 
 	canceled, cancel := context.WithCancel(context.Background())
 	cancel()
-	same, end, err := s.Shrink(canceled, long)
+	same, end, err := s.Shrink(canceled, whole)
 	require.NoError(t, err)
 	require.Equal(t, session.Interrupted, end)
 	require.Equal(t, long.Step, same.File.Step)
@@ -103,16 +107,58 @@ func TestShrinkKeepsTheOriginalIfTheShorterRunPassesAlone(t *testing.T) {
 			return false
 		}
 		s.Close()
-		run, end, err := s.Shrink(t.Context(), long)
+		run, end, err := s.Shrink(t.Context(), replay.Recording{File: long, Result: res})
 		require.NoError(t, err)
 		return end == session.Unconfirmed && slices.Equal(long.Draws, run.File.Draws)
 	})
 }
 
+// A greedy client runs out of memory at its start, if its function says so.
+type greedy struct {
+	adapter.Client
+	exhausts func() bool
+}
+
+func (c greedy) Start(now trace.Time, s *adapter.Setup) error {
+	if c.exhausts() {
+		return &trace.Failure{Property: adapter.PropertyPanic, OutOfMemory: true}
+	}
+	return c.Client.Start(now, s)
+}
+
+// A run that exhausts memory takes about a second, however few steps it has.
+func TestShrinkingRarelyRunsOutOfMemory(t *testing.T) {
+	starts, exhaustsFrom := 0, math.MaxInt
+	a := *buggy
+	a.New = func() adapter.Client {
+		return greedy{buggy.New(), func() bool {
+			starts++
+			return starts >= exhaustsFrom && starts < exhaustsFrom+worker.CrashesMax
+		}}
+	}
+	s := session.New(&a)
+	var run replay.Recording
+	seedtest.Find(t, 1000, "fails", func(seed uint64) bool {
+		run.File, run.Result = record(t, s, seed, sim.Spec{Scenario: "capacity", Clients: 1, Callers: 8, Keys: 1})
+		return run.Result.Fails()
+	})
+
+	starts, exhaustsFrom = 0, 100
+	_, end, err := s.Shrink(t.Context(), run)
+	require.NoError(t, err)
+	require.Equal(t, session.CandidateCrashed, end)
+
+	starts, exhaustsFrom = 0, 1
+	_, end, err = s.ShrinkSeed(t.Context(), &run.Result)
+	require.NoError(t, err)
+	require.Empty(t, end)
+	require.Equal(t, 1, starts)
+}
+
 func TestShrinkRejectsPassingRun(t *testing.T) {
 	s := session.New(nil)
-	file, _ := record(t, s, 1, contended)
-	_, _, err := s.Shrink(context.Background(), file)
+	file, res := record(t, s, 1, contended)
+	_, _, err := s.Shrink(context.Background(), replay.Recording{File: file, Result: res})
 	require.EqualError(t, err, "the run passes, so there is nothing to shrink")
 }
 

@@ -7,12 +7,15 @@ import (
 	"fmt"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
 	"ticketing/sim/tool/internal/shrink"
 	"ticketing/sim/tool/internal/worker"
 	"ticketing/sim/tool/replay"
 )
+
+var errTooLong = errors.New("the run is too long to shrink; look for the failure with fewer --ops")
 
 // A ShrinkEnd is the reason shrinking stopped.
 type ShrinkEnd string
@@ -31,8 +34,7 @@ const (
 func (e ShrinkEnd) Note(effort int) string {
 	switch e {
 	case OutOfBudget:
-		return fmt.Sprintf("the shrinker ran out of budget; "+
-			"'run' with --shrink-effort %d gives it ten times as long", 10*max(1, effort))
+		return fmt.Sprintf("the shrinker ran out of budget; run --shrink-effort %d searches longer", 10*max(1, effort))
 	case Interrupted:
 		return "the shrinker was stopped early, so there may be a shorter run"
 	case CandidateCrashed:
@@ -44,17 +46,20 @@ func (e ShrinkEnd) Note(effort int) string {
 	return ""
 }
 
-// Shrink searches for a simpler run that fails the same way as f. A simpler run has fewer steps and fewer kinds of
-// fault. The result is never longer than f. It may have other faults and another scenario (see
-// [replay.File.ShrunkFrom]), but its server never forges a reply or breaks an assumption in a way that f's did not. If
-// ctx is done or the step budget runs out, Shrink returns the simplest failing run found so far. If that run does not
-// recur in a new session, Shrink returns f's own run and [Unconfirmed].
+// Shrink searches for a simpler run that fails the same way as the given one. A simpler run has fewer steps and fewer
+// kinds of fault. The result is never longer than the original. It may have other faults and another scenario (see
+// [replay.File.ShrunkFrom]), but its server never forges a reply or breaks an assumption in a new way. If ctx is done
+// or the step budget runs out, Shrink returns the simplest failing run found so far. If that run does not recur in a
+// new session, Shrink returns the original run and [Unconfirmed].
 //
-// Only reproducible violations of a client property or server assumption can be shrunk. For anything else, including
-// crashes, hangs and seed-only files, Shrink returns an error.
-func (s *Session) Shrink(ctx context.Context, f *replay.File) (short replay.Recording, end ShrinkEnd, err error) {
-	if err := checkShrinkable(f); err != nil {
+// Shrink returns an error if the run's file has only a seed, or if [CheckShrinkable] does.
+func (s *Session) Shrink(ctx context.Context, run replay.Recording) (short replay.Recording, end ShrinkEnd, err error) {
+	f := run.File
+	if err := CheckShrinkable(&run.Result); err != nil {
 		return replay.Recording{}, "", err
+	}
+	if f.Seeded { // Callers record a run before shrinking it, so there were too many draws to record.
+		return replay.Recording{}, "", errTooLong
 	}
 
 	candidate := *f
@@ -104,6 +109,19 @@ func (s *Session) Shrink(ctx context.Context, f *replay.File) (short replay.Reco
 	return short, CandidateCrashed, nil
 }
 
+// ShrinkSeed records the failing run of res's seed, and shrinks it as "ticketsim run SEED --shrink" does. If the run
+// cannot be shrunk, it returns the recording, and an empty ShrinkEnd. Any error wraps a host.Limit.
+func (s *Session) ShrinkSeed(ctx context.Context, res *sim.Result) (run replay.Recording, end ShrinkEnd, err error) {
+	if run.File, run.Result, err = replay.Record(s, res.Seed, ConfigOf(res)); err != nil {
+		return run, "", err
+	}
+	short, end, err := s.Shrink(ctx, run)
+	if err != nil && !host.Reached(err) {
+		return run, "", nil
+	}
+	return short, end, err
+}
+
 // replayAlone replays f in a new session. It returns [shrink.ErrPasses] unless the run is exact and fails as recorded.
 func (s *Session) replayAlone(f *replay.File) (replay.Recording, error) {
 	fresh := s.Fresh()
@@ -115,20 +133,18 @@ func (s *Session) replayAlone(f *replay.File) (replay.Recording, error) {
 	return run, err
 }
 
-// checkShrinkable returns an error explaining why f cannot be shrunk, or nil if shrinking is worth trying.
-func checkShrinkable(f *replay.File) error {
+// CheckShrinkable returns an error explaining why res cannot be shrunk, or nil if shrinking is worth trying. Only
+// reproducible violations of a client property or server assumption can be shrunk.
+func CheckShrinkable(res *sim.Result) error {
 	switch {
-	case f.Verdict == sim.Pass:
+	case res.Verdict == sim.Pass:
 		return errors.New("the run passes, so there is nothing to shrink")
-	case f.Verdict != sim.Violation && f.Verdict != sim.Assumption:
-		return fmt.Errorf("the verdict is %v: only a violation can be shrunk", f.Verdict)
-	case property.NeedsRepeat(f.Property):
+	case res.Verdict != sim.Violation && res.Verdict != sim.Assumption:
+		return fmt.Errorf("the verdict is %v: only a violation can be shrunk", res.Verdict)
+	case property.NeedsRepeat(res.Property):
 		return errors.New("a difference between two runs cannot be shrunk")
-	case property.IsCrash(f.Property):
-		return errors.New("a run that crashes or hangs cannot be shrunk")
-	case f.Seeded:
-		// Callers record a run before shrinking it, so a seed-only file means that there were too many draws to record.
-		return errors.New("the run is too long to shrink; look for the failure with fewer --ops")
+	case res.Crashed():
+		return errors.New("a run that crashes, hangs or runs out of memory cannot be shrunk")
 	}
 	return nil
 }

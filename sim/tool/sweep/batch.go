@@ -115,7 +115,7 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 // runDriver runs a batch against a driver. If the driver cannot be tested at all, runDriver returns an error rather
 // than a finding.
 //
-// Like crashes, driver hangs are slow to detect, so we count them toward crashesMax.
+// Like crashes, driver hangs are slow to detect, so we count them toward worker.CrashesMax.
 func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
 	sum, err = b.runOn(w.primary, w.verifier)
 	for i := range sum.Findings {
@@ -189,7 +189,7 @@ func (w *batchRunner) examineFindings(sum *Sum) error {
 		} else if fresh.Seed == f.Example.Seed {
 			// The rerun confirmed the failure. Use its evidence, which includes the result of the determinism check. We
 			// compare seeds because w.examine may return a cached result for a different seed.
-			f.Example.Evidence = fresh.Evidence
+			f.Example.Evidence, f.Example.Violations = fresh.Evidence, fresh.Violations
 		}
 		sum.addFindings(f)
 	}

@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ticketing/sim"
-	"ticketing/sim/adapter/host"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/session"
@@ -291,19 +290,11 @@ func (s *store) saveShrunk(ctx context.Context, f *Finding) error {
 	}
 	runner := s.sessionFor(f)
 	defer runner.Close()
-	run, _, err := recordExample(runner, f)
-	if err != nil {
-		return err
-	}
 
 	// Some runs, such as crashes, cannot be shrunk. Their recording may still be shorter than the file.
-	short, end, err := runner.Shrink(ctx, run.File)
-	isShrunk := err == nil
-	if isShrunk {
-		run = short
-	}
+	run, end, err := runner.ShrinkSeed(ctx, &f.Example)
 	switch {
-	case host.Reached(err):
+	case err != nil:
 		return err
 	case ctx.Err() != nil: // The finding's command would not shrink to the same run.
 		return nil
@@ -317,7 +308,7 @@ func (s *store) saveShrunk(ctx context.Context, f *Finding) error {
 		return err
 	}
 	f.ReplayKnown, f.SeedOnly = run.Result.Known, false
-	if isShrunk {
+	if end != "" {
 		f.Recorded, f.Shrunk = abridge(run.Result), true
 	}
 	return nil

@@ -38,10 +38,6 @@ const batchesAheadMax = 64
 // usualOps is roughly the average number of lock operations per run when Spec.Ops is unset.
 const usualOps = 128
 
-// crashesMax is the number of crashes or hangs after which a sweep gives up. The limit is low because each crash or
-// hang can take seconds to detect.
-const crashesMax = 5
-
 // Options configure a sweep. Seeds and Workers are required.
 type Options struct {
 	sim.Spec                     // what to run; the client is filled in from Adapter
@@ -198,7 +194,7 @@ func (s *scheduler) limitReached() error {
 	switch {
 	case s.total.Seeds == s.Seeds.Len():
 		return nil
-	case s.total.Crashes >= crashesMax:
+	case s.total.Crashes >= worker.CrashesMax:
 		return ErrCrashesMax
 	case s.FindingsMax > 0 && s.total.NumFindings() >= s.FindingsMax:
 		return ErrFindingsMax

@@ -112,6 +112,9 @@ func (s *Sum) moveRuns(from, to sim.Verdict, runs uint64) {
 // Failed returns the number of runs that did not pass.
 func (s *Sum) Failed() uint64 { return s.Seeds - s.Verdicts[sim.Pass] }
 
+// Unknown returns how many of the runs that did not pass reached a limit, and so say nothing about the client.
+func (s *Sum) Unknown() uint64 { return s.Verdicts[sim.Unknown] }
+
 // A Shortfall is a reason why a sweep does not pass even if all its runs do.
 type Shortfall struct {
 	Verdict sim.Verdict // Unknown if evidence is missing; InternalError if the simulator failed a self-test

@@ -182,6 +182,6 @@ func SetFailure(res *sim.Result, v sim.Verdict, propertyID string, evidence ...s
 	res.Verdict = v
 	res.Property = propertyID
 	res.Evidence = evidence
-	res.Symptom, res.Function = "", ""
+	res.Symptom, res.Function, res.OutOfMemory = "", "", false
 	res.Failure = nil
 }

@@ -20,11 +20,15 @@ const simulatorStartSteps = 24
 // budget that counted only real steps would not limit the running time.
 func (r *Runner) StartSteps() int64 { return simulatorStartSteps + r.Adapter.StartSteps }
 
+// CrashesMax is the number of crashes or hangs after which a sweep, a shrink or the fuzzing of a replay file gives up.
+// It is low because each one can take seconds to detect, which no budget of steps accounts for.
+const CrashesMax = 5
+
 // ShrinkProgress is a progress report from [Runner.Shrink].
 type ShrinkProgress struct {
 	Best    *shrink.Recording // the best run so far, or nil if unchanged since the previous report
 	Steps   int64             // steps charged to the budget so far
-	Ended   bool              // marks the final report, which is not sent if the process crashes
+	Ended   bool              // marks the final report, unless crashes cut the search short
 	Minimal bool              // see [shrink.Result]
 }
 
@@ -36,7 +40,8 @@ const shrinkReports = 200
 //
 // Shrink calls the report function periodically and once at the end, and stops early if the function returns false. The
 // recording in a report is valid until a later report supplies a new one. If a candidate run crashes the worker
-// process, shrinking ends and the caller should use the most recently reported recording.
+// process, or [CrashesMax] candidates crash a sandboxed client, shrinking ends and the caller should use the most
+// recently reported recording.
 func (r *Runner) Shrink(f *replay.File, known spec.Known, budget int64, report func(ShrinkProgress) bool) error {
 	if r.process == nil {
 		return r.shrinkHere(f, known, budget, report)
@@ -50,12 +55,16 @@ func (r *Runner) Shrink(f *replay.File, known spec.Known, budget int64, report f
 // shrinkHere does the work of Shrink in this process.
 func (r *Runner) shrinkHere(f *replay.File, known spec.Known, budget int64, report func(ShrinkProgress) bool) error {
 	var runErr error // stops the search
+	crashes := 0
 	run := func(name string, src choice.Source, stepsMax int64) shrink.Outcome {
 		// Allow one extra step, which a run needs to detect that it has finished.
 		c := sim.Config{Known: known, Source: src, StepsMax: stepsMax + 1, FailFast: true}
 		c.Spec = scenario.With(f.Spec, name)
 		res, err := r.runHere(f.Seed, c)
 		runErr = cmp.Or(runErr, err)
+		if res.Crashed() {
+			crashes++
+		}
 		late := property.OfHistory(res.Property) // History violations are detected only after the run ends.
 		return shrink.Outcome{
 			Fails: f.Expects(res), Violates: res.Verdict == sim.Violation,
@@ -69,7 +78,7 @@ func (r *Runner) shrinkHere(f *replay.File, known spec.Known, budget int64, repo
 		StartSteps: r.StartSteps(),
 		Scenarios:  scenario.Alternatives(f.Scenario),
 		Progress: func(steps int64, improved *shrink.Recording) bool {
-			if runErr != nil {
+			if runErr != nil || crashes >= CrashesMax {
 				return false
 			}
 			if improved == nil && steps < reported+budget/shrinkReports {
@@ -80,7 +89,8 @@ func (r *Runner) shrinkHere(f *replay.File, known spec.Known, budget int64, repo
 		},
 	})
 	if err = cmp.Or(runErr, err); err == nil {
-		report(ShrinkProgress{Best: &best.Recording, Steps: reported, Ended: true, Minimal: best.Minimal})
+		ended := crashes < CrashesMax
+		report(ShrinkProgress{Best: &best.Recording, Steps: reported, Ended: ended, Minimal: best.Minimal})
 	}
 	return err
 }

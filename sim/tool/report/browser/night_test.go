@@ -23,7 +23,8 @@ const unknownFaults = `[...document.querySelectorAll('.heat tbody tr')]
 
 func TestNight(t *testing.T) {
 	var b bytes.Buffer
-	require.NoError(t, night(t).WriteHTML(&b))
+	r := night(t)
+	require.NoError(t, r.WriteHTML(&b))
 	for _, scheme := range []string{"light", "dark"} {
 		for _, width := range []int64{1440, 390} {
 			name := fmt.Sprintf("night-%s-%d", scheme, width)
@@ -31,13 +32,12 @@ func TestNight(t *testing.T) {
 				p := open(t, b.Bytes(), width, 900, scheme)
 				p.screenshot(name)
 				p.requireReadable()
-				require.NotZero(t, eval[int](p, `document.querySelectorAll('.findings > li').length`))
+				require.Equal(t, len(r.Findings)-1, eval[int](p, `document.querySelectorAll('.run').length`))
 				require.Equal(t, 2, eval[int](p, `document.querySelectorAll('.list tbody tr').length`))
 				require.Empty(t, eval[[]string](p, unknownFaults))
-				require.Equal(t, "no longer reproduces",
-					eval[string](p, `document.querySelector('.findings .past em').innerText`))
-				require.Regexp(t, `(?s)ends: not-sent.*runs fail like seed \d+, on build `,
-					eval[string](p, `document.querySelector('.findings > li').innerText`))
+				require.Contains(t, eval[string](p, `document.body.innerText`), "a.replay no longer reproduces")
+				require.Regexp(t, `(?s)runs fail like seed \d+, on build .*ends: not-sent.*violation of ends-sent`,
+					eval[string](p, `document.querySelector('.findings').innerText`))
 			})
 		}
 	}

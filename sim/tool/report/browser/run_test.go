@@ -2,7 +2,6 @@ package browser
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"testing"
 
@@ -46,7 +45,7 @@ var faulty = core.New(func(o demux.Options) (demux.Core, error) {
 // failure returns the page of a run that violates ends-sent. The run is long enough to have filters.
 func failure(t testing.TB, scenario string) *report.Run {
 	s := session.New(faulty)
-	r := explain(t, s, failingRun(t, s, scenario))
+	r := explain(t, s, failingRun(t, s, scenario).File)
 	r.Timeline.Run.Command = "ticketsim run 1"
 	return r
 }
@@ -54,22 +53,22 @@ func failure(t testing.TB, scenario string) *report.Run {
 // shrunkFailure is like failure, but returns the page of the shrunk run.
 func shrunkFailure(t testing.TB, scenario string) *report.Run {
 	s := session.New(faulty)
-	short, _, err := s.Shrink(context.Background(), failingRun(t, s, scenario))
+	short, _, err := s.Shrink(t.Context(), failingRun(t, s, scenario))
 	require.NoError(t, err)
 	r := explain(t, s, short.File)
 	r.Timeline.Run.Command = "ticketsim run 1 --shrink"
 	return r
 }
 
-func failingRun(t testing.TB, s *session.Session, scenario string) (file *replay.File) {
+func failingRun(t testing.TB, s *session.Session, scenario string) (run replay.Recording) {
 	config := sim.Config{Spec: sim.Spec{Scenario: scenario, Clients: 2, Keys: 2, Ops: 40}}
 	seedtest.Find(t, 10_000, "violates ends-sent between steps 150 and 300", func(seed uint64) bool {
 		recorded, res, err := replay.Record(s, seed, config)
 		require.NoError(t, err)
-		file = recorded
+		run = replay.Recording{File: recorded, Result: res}
 		return res.Property == "ends-sent" && 150 <= res.Step && res.Step <= 300
 	})
-	return file
+	return run
 }
 
 func render(t testing.TB, r *report.Run) []byte {
@@ -88,6 +87,15 @@ const labelsOnLanes = `[...document.querySelectorAll('.diagram :is(.message, .di
 	return [...document.querySelectorAll('.diagram .lane')].map(lane => lane.getBoundingClientRect().left)
 		.some(x => left < x && x < right);
 }).map(text => text.textContent)`
+
+// overlapping is a script that lists the texts that overlap each other, among the elements that a selector matches.
+const overlapping = `(() => {
+	const boxes = [...document.querySelectorAll('%s')]
+		.map(e => ({text: e.textContent, box: e.getBoundingClientRect()}))
+		.filter(({text}) => text);
+	const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top + 4 < b.bottom && b.top + 4 < a.bottom;
+	return boxes.filter(a => boxes.some(b => a !== b && overlap(a.box, b.box))).map(({text}) => text);
+})()`
 
 // Long tokens and connection IDs are shortened, and messages have their labels between the clients and the nodes.
 func TestLabelsCoverNoLane(t *testing.T) {
@@ -115,6 +123,7 @@ func TestLabelsCoverNoLane(t *testing.T) {
 		p.screenshot("labels-" + view)
 		require.NotZero(t, eval[int](p, `document.querySelectorAll('.message text').length`))
 		require.Empty(t, eval[[]string](p, labelsOnLanes))
+		require.Empty(t, eval[[]string](p, fmt.Sprintf(overlapping, ".head")))
 	}
 }
 
@@ -132,6 +141,9 @@ func TestRun(t *testing.T) {
 					require.Equal(t, r.Timeline.Run.Command,
 						eval[string](p, `document.querySelector('header code').innerText`))
 					p.screenshot(name)
+					require.Equal(t, []string{"1", "2"},
+						eval[[]string](p, `[...document.querySelectorAll('li.cited .badge')].map(e => e.textContent)`))
+					require.Empty(t, eval[[]string](p, fmt.Sprintf(overlapping, ".head, .message text")))
 				})
 			}
 		}
@@ -196,8 +208,8 @@ func countByView(run *timeline.Timeline) map[string]int {
 			continue
 		}
 		counts["everything"]++
-		if e.Causal {
-			counts["leading to the failure"]++
+		if e.Shown {
+			counts["main events"]++
 		}
 		if e.Client != "" {
 			counts["client "+e.Client]++
@@ -214,9 +226,9 @@ func TestFilterStepAndLink(t *testing.T) {
 	p := open(t, render(t, r), 1440, 900, "light")
 	require.Contains(t, eval[string](p, `document.querySelector('.strip').textContent`), "0.00")
 	views := countByView(r.Timeline)
-	causal := views["leading to the failure"]
-	require.Less(t, causal, views["everything"])
-	require.Equal(t, causal, eval[int](p, countEventsJS))
+	shown := views["main events"]
+	require.Less(t, shown, views["everything"])
+	require.Equal(t, shown, eval[int](p, countEventsJS))
 	for view, want := range views {
 		p.click(view)
 		require.Equal(t, want, eval[int](p, countEventsJS), view)
@@ -229,12 +241,12 @@ func TestFilterStepAndLink(t *testing.T) {
 	_, err := chromedp.Run(p, chromedp.Poll[bool](fmt.Sprintf(`location.hash === '#%s'`, at)))
 	require.NoError(t, err, "the URL names the current event")
 
-	p.click("leading to the failure")
-	require.Equal(t, causal, eval[int](p, countEventsJS))
+	p.click("main events")
+	require.Equal(t, shown, eval[int](p, countEventsJS))
 	folds := `document.querySelectorAll('.fold').length`
 	require.NotZero(t, eval[int](p, folds))
 	eval[bool](p, `document.querySelector('.fold button').click() ?? true`)
-	require.Greater(t, eval[int](p, countEventsJS), causal, "a fold shows its events")
+	require.Greater(t, eval[int](p, countEventsJS), shown, "a fold shows its events")
 
 	// Follow a link to an event.
 	eval[bool](p, `location.hash = '#event-1', true`)
@@ -279,6 +291,7 @@ func TestHostileStringsStayText(t *testing.T) {
 	const hostile = `</script><script>document.title=1</script><img src=x onerror="document.title=1">"'&amp;`
 	s := r.Timeline
 	s.Run.Title = hostile
+	s.Run.Explanation = []string{hostile}
 	s.Run.Command = hostile
 	s.Run.Seed = hostile
 	s.Run.Legend = append(s.Run.Legend, timeline.Name{Name: hostile, Full: hostile + "2"})

@@ -2,7 +2,9 @@ package timeline
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"ticketing/checker"
 	"ticketing/client/wire"
@@ -12,18 +14,49 @@ import (
 	"ticketing/sim/property"
 )
 
-// explain collects the evidence for a run that did not pass and marks the events that led to the failure.
+// explain collects the evidence for a run that did not pass, marks the events that led to the failure, and writes the
+// explanation.
 func (r *Recorder) explain(res *sim.Result) {
 	t := &r.timeline
+	lines := res.Evidence
 	switch f := res.Failure; {
 	case f != nil && f.Event.Kind != trace.Nothing:
 		t.Evidence = r.invariantEvidence(f)
+		if n := t.Evidence[0].Event; n > 0 && sameEvent(&r.event(n).raw, &f.Event) {
+			lines = append([]string{r.withRequest(f.Event.String(), n)}, lines[min(1, len(lines)):]...)
+		}
 	case property.OfHistory(res.Property) && len(r.stamps) > 0:
-		t.Evidence = r.historyEvidence(res)
+		t.Evidence, lines = r.historyEvidence(res)
 	default:
 		t.Evidence = r.plainEvidence(res)
 	}
+	for _, line := range lines {
+		t.Run.Explanation = append(t.Run.Explanation, r.abridge(line))
+	}
 	r.markExcerpt(res)
+}
+
+// withRequest adds the owner or token of a call's request to the sentence for event n. If the event is not about a
+// call, or the call is an acquire that was not written, it returns the sentence unchanged.
+func (r *Recorder) withRequest(sentence string, n int) string {
+	e := &r.event(n).raw
+	began := r.findCall(n, e.Client, e.Op)
+	if began == 0 || !e.Kind.OfCaller() || e.Kind == trace.ReleaseCalled {
+		return sentence
+	}
+
+	call := r.event(began)
+	written := r.timeline.Select(func(o *Event) bool {
+		return o.raw.Kind == trace.FrameWritten && o.lifecycles.acquire == call.lifecycles.acquire
+	})
+	caller := trace.CallerText(e.Client, e.Op)
+	switch {
+	case call.raw.Kind == trace.ReleaseCalled:
+		return strings.Replace(sentence, caller, caller+" (token "+trace.NumberText(call.raw.Token)+")", 1)
+	case call.raw.Kind == trace.AcquireCalled && len(written) > 0:
+		return strings.Replace(sentence, caller, caller+" (owner "+written[len(written)-1].Owner+")", 1)
+	}
+	return sentence
 }
 
 // plainEvidence builds the evidence for a failure that has a description but no specific event. The description is
@@ -273,36 +306,87 @@ func (r *Recorder) findLast(last int, match func(*trace.Event) bool) int {
 	return 0
 }
 
-// historyEvidence builds the evidence for a history that is not linearizable. It lists the checker's reason, the
-// event at which each of the conflicting operations returned, and the rest of the checker's explanation.
+// historyEvidence builds the evidence and the explanation for a history that is not linearizable. The evidence lists
+// the checker's reason, the event at which each of the conflicting operations returned, and the rest of the checker's
+// lines. The explanation begins with the operation that cannot be linearized, and does not repeat the other events.
 //
 // A background release may never get a reply, so we list its request instead, unless the reply itself caused the
 // violation.
-func (r *Recorder) historyEvidence(res *sim.Result) []Evidence {
+func (r *Recorder) historyEvidence(res *sim.Result) (evidence []Evidence, explanation []string) {
 	h := r.History()
 	violations := checker.Check(h).Violations
 	found := slices.IndexFunc(violations, func(v checker.Finding) bool { return v.Property == res.Property })
 	if found < 0 { // The history is invalid.
-		return r.plainEvidence(res)
+		return r.plainEvidence(res), res.Evidence
 	}
 	checked := violations[found]
 
-	var evidence []Evidence
+	explanation = slices.Clone(res.Evidence)
 	for i, op := range checked.Witness {
 		cited := h.Ops[op].Return
 		if h.Ops[op].Lane && i > 0 {
 			cited = h.Ops[op].Call
 		}
-		if n := r.stamps[int(cited.Seq)]; n > 0 {
-			evidence = append(evidence, Evidence{Text: r.event(n).Text, Event: n})
-		} else { // the event is outside the excerpt
-			evidence = append(evidence, Evidence{Text: checked.Evidence[1+i]})
+		n, description := r.stamps[int(cited.Seq)], checked.Evidence[1+i]
+		if n == 0 { // The event is outside the excerpt.
+			evidence = append(evidence, Evidence{Text: description})
+			continue
+		}
+		evidence = append(evidence, Evidence{Text: r.event(n).Text, Event: n})
+		explanation = slices.DeleteFunc(explanation, func(line string) bool { return line == description })
+		if i == 0 {
+			explanation = slices.Insert(explanation, 0, r.withRequest(r.event(n).Text, n))
 		}
 	}
+
+	blamed := &h.Ops[checked.Witness[0]]
+	holders := r.holders(r.stamps[int(blamed.Call.Seq)], r.stamps[int(blamed.Return.Seq)])
+	for _, grant := range holders {
+		grant.lifecycles.implicate()
+	}
+	// No operation of the history accounts for this timeout, so only the trace can show what caused it.
+	if res.Property == checker.TimedOutWhileFree && len(holders) > 0 {
+		grant := holders[len(holders)-1]
+		evidence = append(evidence, Evidence{Text: grant.Text, Event: grant.N})
+		line := "in fact, token " + trace.NumberText(grant.raw.Token) + " held the lock, for owner " + grant.Owner
+		for _, e := range r.timeline.Select(func(e *Event) bool { return isOutcomeOf(e, grant.lifecycles.acquire) }) {
+			evidence = append(evidence, Evidence{Text: e.Text, Event: e.N})
+			line += fmt.Sprintf("; in step %d, %s", e.Step, r.withRequest(e.Text, e.N))
+		}
+		explanation = append(explanation, line)
+	}
+
 	slices.SortFunc(evidence, func(a, b Evidence) int { return a.Event - b.Event })
 	evidence = slices.Insert(evidence, 0, Evidence{Text: checked.Evidence[0]})
 	for _, support := range checked.Evidence[1+len(checked.Witness):] {
 		evidence = append(evidence, Evidence{Text: support})
 	}
-	return evidence
+	return evidence, explanation
+}
+
+// isOutcomeOf reports whether e ends the given acquire, which may be nil.
+func isOutcomeOf(e *Event, acquire *lifecycle) bool {
+	return acquire != nil && e.raw.Kind == trace.OutcomeReached && e.lifecycles.acquire == acquire
+}
+
+// holdersMax limits the result of holders, because a call may wait in a queue while the lock changes hands many times.
+const holdersMax = 3
+
+// holders returns the latest of the server's grants that held a call's lock while the call was open, oldest first. The
+// arguments are the numbers of the events that began and ended the call, or 0 if the timeline lacks them.
+func (r *Recorder) holders(called, returned int) (grants []*Event) {
+	if called == 0 {
+		return nil
+	}
+	key := r.event(called).raw.Key
+	for n := 1; n <= returned; n++ {
+		switch e := r.event(n); {
+		case e.raw.Key != key:
+		case e.raw.Kind == trace.LockGranted:
+			grants = append(grants, e)
+		case e.raw.Kind == trace.LockFreed && n < called:
+			grants = slices.DeleteFunc(grants, func(grant *Event) bool { return grant.Token == e.Token })
+		}
+	}
+	return grants[max(0, len(grants)-holdersMax):]
 }

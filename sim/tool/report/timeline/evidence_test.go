@@ -258,7 +258,7 @@ func TestCallThatNeverReturns(t *testing.T) {
 	require.Equal(t, []int{1, 2, 3}, r.event(r.invariantEvidence(f)[1].Event).Causes)
 }
 
-// An omission shows the event that required a reaction, on the right connection, and when the reaction was overdue.
+// An omission shows the event that required a reaction, on the right connection.
 func TestOmission(t *testing.T) {
 	r := NewRecorder(nil)
 	for i, e := range []trace.Event{
@@ -274,7 +274,7 @@ func TestOmission(t *testing.T) {
 	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: "moved", Failure: f})
 	require.Equal(t, Evidence{Text: "must close", Event: 5}, s.Evidence[1])
 	require.Equal(t, []int{1, 3}, r.event(5).Causes)
-	require.Regexp(t, `\n> +3 .*\n +4 .*\n> +4 .*must close\n$`, s.Text())
+	require.Regexp(t, `\n> +3 .*\n +4 .*\nrun --trace `, s.Text())
 }
 
 // The reply that a node has held back is caused by its commit and by that fault, however many steps later it comes.

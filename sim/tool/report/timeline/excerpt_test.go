@@ -98,7 +98,7 @@ func TestFrameThatMatchesNoCall(t *testing.T) {
 	}
 	otherKey := func(m *wire.Message) { m.Key = []byte(strings.Repeat("?", len(m.Key))) }
 	for want, edit := range map[string]func(*wire.Message){
-		`the acquire by caller .* in its owner`: only(wire.OpAcquire, func(m *wire.Message) { m.Owner += 50 }),
+		`the acquire by caller .* AcquireOf`:    only(wire.OpAcquire, func(m *wire.Message) { m.Owner += 50 }),
 		`the frame names the unknown key "\?`:   only(wire.OpAcquire, otherKey),
 		`in its key: .* the unknown key "\?`:    only(wire.OpRelease, otherKey),
 		`the release by caller .* in its token`: only(wire.OpRelease, func(m *wire.Message) { m.Token += 50 }),
@@ -230,7 +230,7 @@ func TestTextShowsUnusualKeys(t *testing.T) {
 	for key := range int16(2) {
 		config.Event(&trace.Event{Kind: trace.AcquireCalled, Op: 1, Key: key, Step: 12})
 	}
-	require.Regexp(t, `^ step .*\n +12 .*\n +12 .*\nlock b has the key "\\x00\\xc3\\xa9"\n$`,
+	require.Regexp(t, `^step .*\n +12 .*\n +12 .*\nlock b has the key "\\x00\\xc3\\xa9"\nrun --trace `,
 		r.Timeline(&sim.Result{Verdict: sim.Pass}).Text())
 }
 

@@ -148,7 +148,7 @@ var fateNotes = map[Fate]string{
 	Lost:     "it never arrives",
 	Cut:      "only part of it arrives",
 	Unsent:   "none of it is sent",
-	InFlight: "it is still in flight at the end of the run",
+	InFlight: "still in flight",
 }
 
 // finishMessages decides whether each undelivered message was lost, cut short or still in flight when the run ended.
@@ -179,7 +179,9 @@ func (r *Recorder) finishMessages(crashed bool) {
 	for _, m := range t.Messages {
 		for _, note := range []string{fateNotes[m.Fate], m.Origin} {
 			if note != "" {
-				r.event(m.Sent).Text += " (" + note + ")"
+				sent := r.event(m.Sent)
+				sent.Text += " (" + note + ")"
+				sent.Brief += " (" + note + ")"
 			}
 		}
 	}

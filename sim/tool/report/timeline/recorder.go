@@ -43,6 +43,7 @@ type Recorder struct {
 	index      causeIndex
 	lifecycles lifecycleIndex
 	result     sim.Result
+	injected   fault.Set // according to the events
 
 	conns   map[connKey]int // indices into timeline.Connections
 	keys    map[int16]bool  // the keys that occur in events
@@ -102,6 +103,9 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 		r.now, r.step = e.At, e.Step
 		from := r.history.Stamps()
 		r.history.Observe(e)
+		if e.Fault != fault.None {
+			r.injected[e.Fault] = true
+		}
 		if e.Kind != trace.BytesInFlight { // It only settles the fate of messages, and is never printed.
 			r.timeline.traced++
 		}
@@ -178,15 +182,16 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	}
 
 	t.keys = r.header.Keys
+	if t.Result = *res; res.Crashed() { // A crashed worker process cannot report its faults.
+		t.Result.Injected = r.injected
+	}
 	if res.Verdict != sim.Pass {
 		r.explain(res)
 	}
-	for n := 1; n <= r.index.count; n++ {
-		e := r.event(n)
-		e.Brief = e.raw.Brief(r.header.Clients)
-	}
+	r.setBriefs()
 	r.finishMessages(res.Crashed())
 	r.markLog(res)
+	r.markShown()
 	return t
 }
 

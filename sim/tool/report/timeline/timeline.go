@@ -49,6 +49,9 @@ type Timeline struct {
 	Evidence    []Evidence
 	Stacks      []Stacks // empty unless the caller adds them
 
+	Result sim.Result // of the run
+	IsLong bool       // the run has over 200 numbered events, so only those that seem related to its failure are shown
+
 	keys   []string // see trace.Header.Keys
 	traced int      // number of events in the run's trace, including those that Events lacks
 }
@@ -78,6 +81,9 @@ type Run struct {
 
 	ShrinkNote string `json:"shrink_note,omitempty"` // why a shorter run may still exist
 	LogDropped int    `json:"log_dropped,omitempty"` // number of older log lines dropped; see LogLinesMax
+
+	// Explanation says what went wrong, in lines that complement the shown events. It is empty if the run passed.
+	Explanation []string `json:"explanation,omitempty"`
 
 	Nodes   int    `json:"nodes"`
 	Clients int    `json:"clients"`
@@ -134,7 +140,8 @@ type Event struct {
 	Kind string `json:"kind"` // the name of a trace.Kind, or "want"
 	Text string `json:"text"` // a self-contained sentence
 
-	// Brief is a shorter Text for use beside a diagram. It is empty for details and for the kind "want".
+	// Brief is Text without what a reader can infer: the client if the run has only one, a frame's connection if the
+	// client has no other, and an acquire's wait and lease if they are the caller's. It is empty for details.
 	Brief string `json:"brief,omitempty"`
 
 	Client     string `json:"client,omitempty"`
@@ -154,6 +161,7 @@ type Event struct {
 
 	Causes []int `json:"causes,omitempty"` // numbers of the events that directly caused this one
 	Causal bool  `json:"causal,omitempty"` // whether this event or log line helps explain the failure
+	Shown  bool  `json:"shown,omitempty"`  // whether the text shows it, and the page opens with it
 
 	isEvidence bool
 	lifecycles lifecycles

@@ -11,47 +11,42 @@ import (
 	"ticketing/model/trace"
 )
 
-// maxTextEvents is the event count above which Text shows only the events relevant to the failure.
-const maxTextEvents = 200
-
-// Text returns the timeline as text, omitting minor events. It uses the same format as [Timeline.WriteText], but wraps
-// long lines. If there are more than 200 events, only those relevant to the failure are shown. The last few log lines
-// before the failure are interleaved with the events. If any event is omitted, a final line says so.
+// Text returns the shown events (see Event.Shown) as a table that fits [trace.Columns], with the evidence marked by
+// ">". The last few log lines before a failure are interleaved with the events. A final line says what is missing.
 func (t *Timeline) Text() string {
-	events := t.Select(func(e *Event) bool { return e.N > 0 })
-	isShort := len(events) <= maxTextEvents
-	events = t.Select(func(e *Event) bool { return e.Causal || isShort && e.N > 0 })
+	// The explanation says what the client failed to do.
+	events := t.Select(func(e *Event) bool { return e.Shown && e.Kind != kindWant })
+
+	stepWidth, timeWidth := len("step"), len("time (s)")
+	for _, e := range events {
+		stepWidth = max(stepWidth, len(fmt.Sprint("> ", e.Step)))
+		timeWidth = max(timeWidth, len(trace.Seconds(trace.Time(e.At))))
+	}
+	heading := fmt.Sprintf("%*s  %*s  event", stepWidth, "step", timeWidth, "time (s)")
 
 	var b strings.Builder
-	t.write(&b, slices.Values(events), func(e *Event) string {
+	t.write(&b, heading, slices.Values(events), func(e *Event) string {
+		when := fmt.Sprintf("%s%*d  %*s  ", e.mark(), stepWidth-1, e.Step, timeWidth, trace.Seconds(trace.Time(e.At)))
 		if e.raw.Kind == trace.ClientLogged { // Leave log lines unwrapped so that they remain searchable.
-			return e.Line() + "\n"
+			return when + e.Text + "\n"
 		}
-		return trace.Wrap(e.Line(), len(heading)-len("event"))
+		return trace.Wrap(when+e.Brief, len(when)+2)
 	})
 
-	shown := len(slices.DeleteFunc(events, func(e *Event) bool { return e.Kind == kindWant }))
-	switch omitted := t.traced - shown; {
-	case omitted <= 0:
-	case isShort && t.Run.Excerpt == nil:
-		fmt.Fprintf(&b, "minor events omitted: %d of %d; run --trace prints them all\n", omitted, t.traced)
-	default:
-		fmt.Fprintf(&b, "events omitted because the run is long: %d of %d; run --trace prints them all, and "+
-			"run --shrink finds a shorter run\n", omitted, t.traced)
+	if t.IsLong {
+		b.WriteString("the run is long, so only the events that seem related are shown\n")
 	}
+	fmt.Fprintf(&b, "run --trace shows all %d events, and the parameters\n", t.traced)
 	return b.String()
 }
-
-// heading names the columns of Event.Line.
-const heading = " step     time (s)  event"
 
 // WriteText writes the events as a table, one [Event.Line] per row. If any lock names were abbreviated, their full keys
 // are listed below the table. WriteText writes nothing if there are no events, and it ignores write errors.
 func (t *Timeline) WriteText(w io.Writer, events iter.Seq[*Event]) {
-	t.write(w, events, func(e *Event) string { return e.Line() + "\n" })
+	t.write(w, " step     time (s)  event", events, func(e *Event) string { return e.Line() + "\n" })
 }
 
-func (t *Timeline) write(w io.Writer, events iter.Seq[*Event], format func(*Event) string) {
+func (t *Timeline) write(w io.Writer, heading string, events iter.Seq[*Event], format func(*Event) string) {
 	used := map[int16]bool{}
 	for e := range events {
 		if len(used) == 0 {

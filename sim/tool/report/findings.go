@@ -1,0 +1,158 @@
+package report
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"ticketing/model/trace"
+	"ticketing/sim"
+	"ticketing/sim/adapter"
+	"ticketing/sim/property"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report/timeline"
+	"ticketing/sim/tool/session"
+	"ticketing/sim/tool/sweep"
+)
+
+// A group holds the failing findings that violate one rule, on one build of one client. One bug usually breaks a rule
+// in several ways, each with its own ID, so reports for people have one entry for each group.
+type group struct {
+	sweep.Finding        // the first of them, with the Runs of all
+	name          string // such as "no-fifo" or "panic in demux.New"
+	members       []int  // their indices among all findings
+}
+
+// groupsOf groups the failing ones among the given [Findings], and keeps their order.
+func groupsOf(findings []sweep.Finding) (groups []group) {
+	for i, f := range findings {
+		if !f.Fails() {
+			continue
+		}
+		name := groupName(&f)
+		if f.Example.OnlyClient() != findings[0].Example.OnlyClient() {
+			name += " of client " + f.Example.ClientName()
+		}
+		name += onBuild(&f)
+
+		if at := slices.IndexFunc(groups, func(g group) bool { return g.name == name }); at >= 0 {
+			groups[at].Runs += f.Runs
+			groups[at].members = append(groups[at].members, i)
+		} else {
+			groups = append(groups, group{Finding: f, name: name, members: []int{i}})
+		}
+	}
+	return groups
+}
+
+// groupName returns the property that f violates. For a panic or a crash, it also says where, because one bug rarely
+// causes them in several functions.
+func groupName(f *sweep.Finding) string {
+	switch r := &f.Example; {
+	case f.IsLimit():
+		return "unknown result (limit of " + r.Property + ")"
+	case r.Function != "":
+		return r.Property + " in " + r.Function
+	case r.Property == adapter.PropertyPanic, r.Property == property.Crash, r.Property == property.SimulatorPanic:
+		return f.ID
+	}
+	return f.Example.Property
+}
+
+// String returns the group's entry in a list, such as "causes in 10 seeds".
+func (g *group) String() string {
+	if g.Runs == 0 {
+		return g.name + " in a replay file"
+	}
+	return g.name + " in " + Plural(g.Runs, "seed")
+}
+
+const othersHeading = "Other failures, possibly from the same bug"
+
+// pastFindings returns the findings that do not fail: replay files that now pass, or that cannot be read.
+func pastFindings(findings []sweep.Finding) []sweep.Finding {
+	return slices.DeleteFunc(slices.Clone(findings), func(f sweep.Finding) bool { return f.Fails() })
+}
+
+// pastFindingsMax is the number of past findings that WriteFindings lists.
+const pastFindingsMax = 6
+
+// WriteFindings writes the given [Findings] as text, and ignores write errors. The first one comes last and in full,
+// if it fails. t is the timeline of its run, or nil if that is not available. The line function formats a headline,
+// including its newline.
+func WriteFindings(w io.Writer, findings []sweep.Finding, t *timeline.Timeline, line func(string) string) {
+	past, groups := pastFindings(findings), groupsOf(findings)
+	if len(past) > 0 {
+		fmt.Fprintln(w)
+	}
+	for _, f := range past[:min(len(past), pastFindingsMax)] {
+		fmt.Fprint(w, line(headline(&f)+": "+f.ID), line("    "+fileText(&f)))
+	}
+	if more := len(past) - pastFindingsMax; more > 0 {
+		fmt.Fprintf(w, "%s of earlier findings: use --json to see them all\n", Plural(more, "more replay file"))
+	}
+	if len(groups) == 0 {
+		return
+	}
+
+	first, others := &groups[0], groups[1:]
+	if len(others) > 0 {
+		fmt.Fprintf(w, "\n%s:\n", othersHeading)
+	}
+	for _, g := range others {
+		entry, command := "  "+g.String()+":", cmp.Or(g.Command, noCommand)
+		separator := " "
+		if len(entry+separator+command) > trace.Columns {
+			separator = "\n    "
+		}
+		fmt.Fprintln(w, entry+separator+command)
+	}
+	fmt.Fprintf(w, "\n%s%s%s\n", line(headline(&first.Finding)+":"), findingText(&findings[0], t),
+		cmp.Or(first.Command, noCommand))
+}
+
+// findingText returns the full account of a failing finding. t is the timeline of its run, or nil.
+func findingText(f *sweep.Finding, t *timeline.Timeline) string {
+	if t != nil {
+		return notesText(f) + differenceText(&f.Example) + RunText(t)
+	}
+	// The file's comment holds the account as it was recorded, unless only a fuzzed or different run fails now.
+	file, err := replay.Load(f.ReplayFile)
+	if err == nil && file.Comment != "" && file.Step == f.Shown().Step && f.Note == "" {
+		return notesText(f) + strings.TrimSuffix(file.Comment, "\n") + "\n"
+	}
+	return notesText(f) + logText(f.Shown()) + Describe(f.Shown())
+}
+
+// differenceText returns the line that a sweep added to r's evidence if the client also proved nondeterministic, or "".
+// A single replay cannot show that.
+func differenceText(r *sim.Result) string {
+	if r.Property == adapter.PropertyDeterminism || !slices.Contains(r.Violations, adapter.PropertyDeterminism) {
+		return ""
+	}
+	return trace.Wrap("    "+r.Evidence[len(r.Evidence)-1], 8)
+}
+
+// Shrink shrinks the example of a finding that has no replay file, and updates the finding to show the shorter run. It
+// returns that run's timeline, or the example's if it cannot be shrunk. The timeline is nil if the failure does not
+// recur, or if ctx is done first. Any error wraps a host.Limit.
+func Shrink(ctx context.Context, s *session.Session, f *sweep.Finding) (*timeline.Timeline, error) {
+	s.Known = f.Example.Known // The finding's command lists only these, and must shrink to the same run.
+	run, end, err := s.ShrinkSeed(ctx, &f.Example)
+	if err != nil || ctx.Err() != nil {
+		return nil, err
+	}
+	t, err := timeline.Of(s, run.File)
+	if err != nil || t.Result.ID() != f.ID {
+		return nil, err
+	}
+	if end != "" {
+		f.Recorded, f.Shrunk = &run.Result, true
+		f.Command = findingCommand(f)
+		t.Run.Shrunk, t.Run.ShrinkNote = f.Example.Length(), end.Note(1)
+	}
+	return t, nil
+}
