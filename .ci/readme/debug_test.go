@@ -81,7 +81,7 @@ func TestDelve(t *testing.T) {
 	const toCore = "break demux.(*Machine).Step\ncontinue\n"
 
 	out := session(debug, typed+"clearall\ncontinue\n")
-	require.Regexp(t, `(?s)cluster\.beginStep\(\).*`+inCore+`.*demux\.Input \{.*seed \d+ of calm: pass`, out)
+	require.Regexp(t, `(?s)cluster\.beginStep\(\).*`+inCore+`.*demux\.Input \{.*seed \d+: passed`, out)
 	require.Regexp(t, inCore, session("dlv debug ./cmd/ticketsim -- run seeds/calm.replay", toCore))
 	require.Regexp(t, inCore, session("dlv test ./seeds -- -test.run Corpus/calm", toCore))
 
@@ -89,12 +89,12 @@ func TestDelve(t *testing.T) {
 	mustRun(t, repo, "go run ./cmd/ticketsim run 1 --record seeds/new.replay")
 	require.Regexp(t, inCore, session("dlv test ./seeds -- -test.run Corpus/new", toCore))
 
-	// With the README's bug, the debugger stops once at the last step of the shrunk run, and nowhere else.
+	// With the README's bug, the debugger stops once at the failing step of the shrunk run, and nowhere else.
 	mustRun(t, repo, plantBug)
 	debug = "dlv debug ./cmd/ticketsim -- run " + shrinkArgs(t, readFile(t, readmeFile))
 	plain := strings.Replace(debug, "dlv debug ./cmd/ticketsim --", "go run ./cmd/ticketsim", 1)
 	report, _ := shell(repo, plain).Output() // The run fails.
-	step := regexp.MustCompile(`in step (\d+),`).FindSubmatch(report)
+	step := regexp.MustCompile(`\n> *(\d+) [^\n]* ends: timed-out`).FindSubmatch(report)
 	require.NotNil(t, step, "%s", report)
 	out = session(debug, "break cluster.beginStep if step == "+string(step[1])+"\ncontinue\ncontinue\n")
 	require.Equal(t, 1, strings.Count(out, "[Breakpoint 1]"), out)

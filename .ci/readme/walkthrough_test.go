@@ -11,12 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The README's walkthrough plants a bug, finds it with a short sweep, and shrinks the failing seed. Two choices keep it
-// readable, and keep unrelated changes from rewriting it:
-//
-//   - It sweeps the scenario "calm", which draws no options, fault rates or extreme values.
-//   - It shows the shrunk run's events without their steps, times and leases. The shrinker's search is random, so any
-//     new draw changes those numbers. With one node and one caller, it still arrives at the same events.
+// The README's walkthrough plants a bug and finds it with a short sweep, which shrinks the failing seed. To keep the
+// run readable, it sweeps the scenario "calm", which draws no options, fault rates or extreme values.
 const (
 	plantBug  = "git apply cmd/mutants/example.patch"
 	removeBug = "git apply -R cmd/mutants/example.patch"
@@ -33,23 +29,17 @@ var (
 
 // These match the output that the README's prose and .github/history.svg describe. Change them together.
 var (
-	finding = regexp.MustCompile(`fails? like seed (\d+):\nviolation of ([\w-]+)`)
-	late    = regexp.MustCompile(`\d{2,}\.\d{6} s`) // an event that comes so late that it would puzzle the reader
-	cause   = regexp.MustCompile(`--shrink .*\n` +
-		`node \d grants lock a to owner 1: token \d\n` +
-		`fault on connection 1 .*\n` +
-		`.* ends: not-sent .*\n` +
-		`.* ends: timed-out\n(\x60|$)`) // The backquote ends the block.
+	finding = regexp.MustCompile(`fails? like seed (\d+):\n`)
+	cause   = regexp.MustCompile(`(?s)\n> [^\n]* grants lock a to owner 1: .* fault on connection 1: .*` +
+		`\n> [^\n]* ends: not-sent .*\n> [^\n]* ends: timed-out\n.*\nviolation of timed-out-while-free`)
 )
 
-// reportedSeed returns the seed in a sweep's output, or "" unless the only finding is the one that the README explains,
-// and happens in the first ten seconds.
+// reportedSeed returns the seed in a sweep's output, or "" unless the only finding is the one that the README explains.
 func reportedSeed(output string) string {
-	findings := finding.FindAllStringSubmatch(output, -1)
-	if len(findings) != 1 || findings[0][2] != "timed-out-while-free" || late.MatchString(output) {
+	if !cause.MatchString(output) || strings.Contains(output, "Other failures") {
 		return ""
 	}
-	return findings[0][1]
+	return finding.FindStringSubmatch(output)[1]
 }
 
 // shrunkSeed returns the seed that the walkthrough shrinks.
@@ -62,7 +52,7 @@ func shrunkSeed(t *testing.T, readme string) string {
 // shrinkArgs returns the seed and the flags of the walkthrough's run command.
 func shrinkArgs(t *testing.T, readme string) string {
 	seed := shrunkSeed(t, readme)
-	flags, _, _ := strings.Cut(shrinkCommand.FindStringSubmatch(readme)[3], " |")
+	flags, _, _ := strings.Cut(shrinkCommand.FindStringSubmatch(readme)[3], " --html")
 	return seed + flags
 }
 
@@ -70,7 +60,6 @@ func shrinkArgs(t *testing.T, readme string) string {
 func requireProseFits(t *testing.T, readme string) {
 	require.Contains(t, readme, "\nFAIL\n", "the regression test must fail while the bug is planted")
 	require.Equal(t, shrunkSeed(t, readme), reportedSeed(readme), "the README must shrink the reported seed")
-	require.True(t, cause.MatchString(readme), "the shrunk run does not match %s", cause)
 }
 
 // reseed updates the walkthrough's seeds so that the output matches the prose. It keeps the current seeds if possible.
@@ -84,10 +73,7 @@ func reseed(t *testing.T, repo, readme string) string {
 		sweep := sweepCommand.FindString(readme)
 		t.Log("trying", strings.TrimSpace(sweep))
 		if seed := reportedSeed(transcript(t, repo, sweep)); seed != "" {
-			readme = shrinkCommand.ReplaceAllString(readme, "${1}"+seed+"${3}")
-			if cause.MatchString(transcript(t, repo, shrinkCommand.FindString(readme))) {
-				return readme
-			}
+			return shrinkCommand.ReplaceAllString(readme, "${1}"+seed+"${3}")
 		}
 
 		next := fmt.Sprintf("%d..%d", i*walkthroughSeeds, (i+1)*walkthroughSeeds)
