@@ -26,14 +26,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
-	"strings"
 
 	"github.com/alecthomas/kong"
 	"golang.org/x/term"
 
 	"ticketing/cmd/internal/flags"
 	"ticketing/cmd/internal/signals"
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -89,7 +87,7 @@ func newTool(client *adapter.Adapter) *tool {
 	onScreen := term.IsTerminal(int(os.Stdout.Fd()))
 	stdout := signals.Output(ctx, reserveStdout(), stderr.stderr)
 	if session.Debugged() {
-		fmt.Fprintln(stderr, "ticketsim: a debugger is attached, so fatal errors and hangs in the core are not caught")
+		stderr.say("ticketsim: a debugger is attached, so fatal errors and hangs in the core are not caught")
 	}
 	return &tool{
 		ctx:      ctx,
@@ -134,12 +132,7 @@ func (t *tool) run(args []string) status {
 
 	s, reason := statusOf(err)
 	if reason != "" {
-		line := "ticketsim: " + reason + "\n"
-		hasCommand := strings.Contains(reason, report.Program) // It could not be pasted if it were wrapped.
-		if t.stderr.width != nil && !hasCommand {
-			line = trace.Wrap("ticketsim: "+reason, 4)
-		}
-		fmt.Fprint(t.stderr, line)
+		t.stderr.say("ticketsim: " + reason)
 	}
 	return s
 }

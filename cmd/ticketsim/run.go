@@ -112,7 +112,7 @@ func (c *runCmd) write(t *tool, s *session.Session, r runReport) (err error) {
 	if c.Record != "" {
 		r.Command, err = r.record(s, c.Record, false)
 		if r.Replayed.File.Seeded {
-			fmt.Fprintln(t.stderr, "ticketsim: --record:", seedOnlyText(r.Replayed.File))
+			t.stderr.say("ticketsim: --record: " + seedOnlyText(r.Replayed.File))
 		}
 	}
 	err = errors.Join(err, c.writeHistory(r.history), c.writePage(s, &r.outcome))
@@ -148,7 +148,7 @@ func (c *runCmd) examine(t *tool, s *session.Session, o outcome) (r runReport, e
 	switch {
 	case !c.Shrink:
 	case r.Result.Crashed():
-		fmt.Fprintln(t.stderr, "ticketsim: --shrink: a run that crashes, hangs or exhausts memory is not shrunk")
+		t.stderr.say("ticketsim: --shrink: a run that crashes, hangs or exhausts memory is not shrunk")
 	default:
 		s.ShrinkEffort = int(c.ShrinkEffort)
 		shrunk, err := t.shrink(s, r.outcome)

@@ -78,7 +78,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 		summary += "; " + report.Plural(others, "other failure") + " found along the way"
 	}
 	if failed == nil {
-		fmt.Fprintln(t.stderr, summary)
+		t.stderr.say(summary)
 		return context.Cause(t.ctx)
 	}
 	status, _ := statusOf(failed)

@@ -179,7 +179,7 @@ func (w *sweepWatcher) Begin(phase sweep.Phase, r *sweep.Result) {
 		if w.earlierSeeds = r.Seeds; r.Seeds > 0 {
 			line += fmt.Sprint("; continuing an unfinished sweep after ", formatSeeds(r.Seeds))
 		}
-		fmt.Fprintln(w.stderr, line)
+		w.stderr.say(line)
 		w.progress = w.begin(work{activity: "replaying the findings of earlier sweeps"})
 	case sweep.Seeding:
 		if w.ctx.Err() == nil { // Otherwise the sweep has not checked that each finding has its file.
@@ -229,14 +229,14 @@ func (c *sweepCmd) reasons(r *sweep.Result) error {
 // Those include runErr, the error from [sweep.Plan.Run].
 func (c *sweepCmd) conclude(t *tool, r *sweep.Result, runErr error) error {
 	if names := r.NotInjected(); names != nil && r.Seeds > 0 {
-		fmt.Fprintln(t.stderr, "ticketsim: --faults: no seed injected", strings.Join(names, ", "))
+		t.stderr.say("ticketsim: --faults: no seed injected " + strings.Join(names, ", "))
 	}
 	err := errors.Join(runErr, c.reasons(r))
 	if r.Verdict == nil {
 		err = errors.Join(err, context.Cause(t.ctx))
 	}
 	if r.Verdict == nil && r.Dir != "" {
-		fmt.Fprintln(t.stderr, "the sweep is unfinished; the same command continues it")
+		t.stderr.say("the sweep is unfinished; the same command continues it")
 	}
 	err = withLimitCommand(err, r)
 	if r.Seeds > 0 || !errors.Is(r.Stopped, session.ErrDriver) {

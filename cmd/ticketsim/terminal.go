@@ -7,6 +7,9 @@ import (
 	"strings"
 	"sync"
 
+	"ticketing/model/trace"
+	"ticketing/sim/tool/report"
+
 	"golang.org/x/term"
 )
 
@@ -50,6 +53,16 @@ func (t *terminal) status(line string) {
 	}
 	fmt.Fprint(t.stderr, "\r", line, "\x1b[K")
 	t.shown = true
+}
+
+// say prints a message. On a terminal it wraps the message, unless that contains a command, which could then not be
+// pasted. Elsewhere, scripts expect one line.
+func (t *terminal) say(message string) {
+	if t.width == nil || strings.Contains(message, report.Program) {
+		fmt.Fprintln(t, message)
+	} else {
+		fmt.Fprint(t, trace.Wrap(message, 4))
+	}
 }
 
 // Write erases the status line and writes to stderr.

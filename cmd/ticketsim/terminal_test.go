@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/sim/tool/report"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -46,4 +48,16 @@ func TestProgressText(t *testing.T) {
 		p.update(c.done, c.total, "2 found")
 		require.Equal(t, "10s: "+c.want, p.text(10*time.Second))
 	}
+}
+
+func TestOnlyATerminalWrapsMessages(t *testing.T) {
+	said := func(message string, width func() int) string {
+		var screen strings.Builder
+		(&terminal{stderr: &screen, width: width}).say(message)
+		return screen.String()
+	}
+	long, width := strings.Repeat("word ", 20)+"end", func() int { return 80 }
+	require.Equal(t, 2, strings.Count(said(long, width), "\n"))
+	require.Equal(t, long+"\n", said(long, nil))
+	require.Equal(t, 1, strings.Count(said(report.Command(long), width), "\n"))
 }
