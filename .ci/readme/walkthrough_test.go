@@ -103,7 +103,7 @@ func screenshot(t *testing.T, repo, args string) string {
 	mustRun(t, repo, fmt.Sprintf("! go run ./cmd/ticketsim run %s --html '%s'", args, page))
 	require.FileExists(t, page)
 
-	out, err := exec.Command(browser, "--headless", "--no-sandbox", "--hide-scrollbars", "--window-size=1400,900",
+	out, err := exec.Command(browser, "--headless", "--no-sandbox", "--hide-scrollbars", "--window-size=1400,1060",
 		"--virtual-time-budget=10000", "--screenshot="+png, "file://"+page).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return readFile(t, png)
