@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ticketing/client/demux"
+	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/wasm/guest"
 )
@@ -102,13 +103,28 @@ func newMonitor(env *guest.Env) *monitor {
 func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, effects []demux.Effect) {
 	m.checkTime(now, core.Deadline())
 	if problem := m.checkInput(in); problem != "" {
-		fail(m.env, adapter.PropertyIOLoop, problem, in)
+		fail(m.env, adapter.PropertyIOLoop, problem, describeInput(in))
 	}
 	m.tracker.step(core, in, effects)
 	for i := range effects {
 		m.noteEffect(&effects[i])
 	}
 	m.stats.step(core, effects, len(m.conns))
+}
+
+// describeInput returns the fields of an input that the I/O loop is responsible for.
+func describeInput(in *demux.Input) string {
+	text := fmt.Sprint("the input is ", in.Kind)
+	if in.Gen != 0 {
+		text += fmt.Sprint(", for generation ", in.Gen)
+	}
+	switch in.Kind {
+	case demux.InputReceived:
+		text += ", with " + trace.Quote(in.Data)
+	case demux.InputWrote:
+		text += fmt.Sprintf(", with N %d and Failed %t", in.N, in.Failed)
+	}
+	return text
 }
 
 // checkTime checks that the I/O loop did not sleep through the core's deadline, then sets the alarm for the next
@@ -118,7 +134,8 @@ func (m *monitor) checkTime(now, next demux.Time) {
 	// mutex. Skip the check if any preempted goroutine has just resumed.
 	exempt := time.Now().Equal(m.env.Resumed())
 	if late := time.Since(m.alarmAt); !m.alarmAt.IsZero() && late > 0 && !exempt {
-		fail(m.env, adapter.PropertyIOLoop, "the core gets a tick late", late)
+		fail(m.env, adapter.PropertyIOLoop, "the core gets a tick late",
+			fmt.Sprintf("the core's deadline passed %v earlier", late))
 	}
 	m.alarmAt, m.due = time.Time{}, time.Time{}
 
