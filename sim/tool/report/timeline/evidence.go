@@ -22,9 +22,14 @@ func (r *Recorder) explain(res *sim.Result) {
 	switch f := res.Failure; {
 	case f != nil && f.Event.Kind != trace.Nothing:
 		t.Evidence = r.invariantEvidence(f)
+		subject := f.Event.String()
 		if n := t.Evidence[0].Event; n > 0 && sameEvent(&r.event(n).raw, &f.Event) {
-			lines = append([]string{r.withRequest(f.Event.String(), n)}, lines[min(1, len(lines)):]...)
+			subject = r.withRequest(subject, n)
 		}
+		if f.Omission { // The event itself is not at fault.
+			subject = fmt.Sprintf("a reaction to step %d is missing: %s", f.Event.Step, subject)
+		}
+		lines = append([]string{subject}, lines[min(1, len(lines)):]...)
 	case property.OfHistory(res.Property) && len(r.stamps) > 0:
 		t.Evidence, lines = r.historyEvidence(res)
 	default:

@@ -274,6 +274,7 @@ func TestOmission(t *testing.T) {
 	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: "moved", Failure: f})
 	require.Equal(t, Evidence{Text: "must close", Event: 5}, s.Evidence[1])
 	require.Equal(t, []int{1, 3}, r.event(5).Causes)
+	require.Contains(t, s.Run.Explanation[0], "a reaction to step 3 is missing: ")
 	require.Regexp(t, `\n> +3 .*\n +4 .*\nrun --trace `, s.Text())
 }
 
