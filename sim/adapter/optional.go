@@ -21,6 +21,9 @@ const (
 	PropertyDeterminism = "client-determinism" // the same inputs lead to different effects
 )
 
+// SiteDeadlock is the [trace.Failure.Site] of a hang in which every goroutine is blocked.
+const SiteDeadlock = "deadlock"
+
 // InterfaceViolation returns a violation of [PropertyInterface]. The text must not vary with the seed.
 func InterfaceViolation(text string) *trace.Failure {
 	return &trace.Failure{Property: PropertyInterface, Site: strconv.Quote(text), Notes: []string{text}}

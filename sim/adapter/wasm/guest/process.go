@@ -183,7 +183,7 @@ func (p *process) check(timerSet bool) {
 
 	switch {
 	case p.calls > 0 && !timerSet && p.env.blocked == 0:
-		abort(adapter.PropertyHang, "deadlock",
+		abort(adapter.PropertyHang, adapter.SiteDeadlock,
 			"deadlock: a call is pending, but no goroutine is waiting for a timer or the network")
 	case !p.closed || !p.client.CheckLeaks || p.calls > 0 || p.env.paused > 0:
 	case runtime.NumGoroutine() > p.goroutines:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
@@ -62,7 +63,7 @@ func (r *Runner) shrinkHere(f *replay.File, known spec.Known, budget int64, repo
 		c.Spec = scenario.With(f.Spec, name)
 		res, err := r.runHere(f.Seed, c)
 		runErr = cmp.Or(runErr, err)
-		if res.Crashed() {
+		if res.Crashed() && res.Symptom != adapter.SiteDeadlock { // A deadlock is noticed immediately.
 			crashes++
 		}
 		late := property.OfHistory(res.Property) // History violations are detected only after the run ends.
