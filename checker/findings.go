@@ -154,7 +154,7 @@ func (a *analysis) explainUnrequested(release opIndex) string {
 // explain returns the reason for v, and the lines that support it. For chain, see shortestChain.
 func (a *analysis) explain(v violation, chain []grant) (reason string, support []string) {
 	if v.property == TimedOutWhileFree {
-		return "the lock was free for the whole call, so the acquire should have been granted", nil
+		return "according to the history, the lock was free for the whole call", nil
 	}
 
 	holder := a.grants[v.holder].acquire
