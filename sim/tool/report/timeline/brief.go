@@ -69,7 +69,7 @@ func (r *Recorder) setBriefs() {
 	for n := 1; n <= r.index.count; n++ {
 		e := r.event(n)
 		if e.Kind == kindWant {
-			e.Brief = r.abridge(e.Text)
+			e.Brief = "by now, the client should have acted" // The explanation says how.
 			continue
 		}
 

@@ -258,7 +258,7 @@ func TestCallThatNeverReturns(t *testing.T) {
 	require.Equal(t, []int{1, 2, 3}, r.event(r.invariantEvidence(f)[1].Event).Causes)
 }
 
-// An omission shows the event that required a reaction, on the right connection.
+// An omission shows the event that required a reaction, on the right connection, and when the reaction was overdue.
 func TestOmission(t *testing.T) {
 	r := NewRecorder(nil)
 	for i, e := range []trace.Event{
@@ -275,7 +275,7 @@ func TestOmission(t *testing.T) {
 	require.Equal(t, Evidence{Text: "must close", Event: 5}, s.Evidence[1])
 	require.Equal(t, []int{1, 3}, r.event(5).Causes)
 	require.Contains(t, s.Run.Explanation[0], "a reaction to step 3 is missing: ")
-	require.Regexp(t, `\n> +3 .*\n +4 .*\nrun --trace `, s.Text())
+	require.Regexp(t, `\n> +3 .*\n +4 .*\n> +4 .*should have acted\nrun --trace `, s.Text())
 }
 
 // The reply that a node has held back is caused by its commit and by that fault, however many steps later it comes.

@@ -14,8 +14,7 @@ import (
 // Text returns the shown events (see Event.Shown) as a table that fits [trace.Columns], with the evidence marked by
 // ">". The last few log lines before a failure are interleaved with the events. A final line says what is missing.
 func (t *Timeline) Text() string {
-	// The explanation says what the client failed to do.
-	events := t.Select(func(e *Event) bool { return e.Shown && e.Kind != kindWant })
+	events := t.Select(func(e *Event) bool { return e.Shown })
 
 	stepWidth, timeWidth := len("step"), len("time (s)")
 	for _, e := range events {
