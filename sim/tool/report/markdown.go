@@ -61,8 +61,11 @@ func (r *Report) failuresMarkdown() string {
 	if len(groups) == 0 {
 		return ""
 	}
-	first := &r.Findings[0]
-	text := fmt.Sprintf("## Failed: %s\n\n%s\n\n%s%s\n", escapeMarkdown(title(first)),
+	first, verdict := &r.Findings[0], "Failed"
+	if first.IsLimit() {
+		verdict = "Unknown"
+	}
+	text := fmt.Sprintf("## %s: %s\n\n%s\n\n%s%s\n", verdict, escapeMarkdown(title(first)),
 		escapeMarkdown(r.foundText(&groups[0].Finding)), codeBlock(findingText(first, r.FirstTimeline())),
 		commandBlock(first))
 	if len(groups) == 1 {

@@ -125,7 +125,10 @@ func (r *Report) groupRows() (rows []groupRow) {
 
 // title returns a sentence that says what went wrong in a failing finding.
 func title(f *sweep.Finding) string {
-	return cmp.Or(f.Shown().Title(), sentence(VerdictText(f.Shown())))
+	if f.IsLimit() {
+		return "A run reached its limit of " + f.Example.Property + "."
+	}
+	return cmp.Or(f.Shown().Title(), f.ID)
 }
 
 // sentence adds a period to text, and capitalizes it unless it begins with a path or another name.

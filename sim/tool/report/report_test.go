@@ -141,6 +141,7 @@ func TestLimitIsNotAFailure(t *testing.T) {
 	text := &strings.Builder{}
 	text.WriteString(SummaryText(&result.Total, false))
 	WriteFindings(text, result.Findings, nil, func(line string) string { return line + "\n" })
+	text.WriteString((&Report{Findings: result.Findings}).failuresMarkdown())
 	require.NotRegexp(t, "(?i)fail", text.String())
 
 	var r Report
