@@ -73,9 +73,10 @@ func logLine(e *trace.Event) Event {
 }
 
 // markLog selects the log lines to show in a counterexample. It picks the last few lines printed before the failure,
-// ignoring clients that were not involved.
+// ignoring clients that were not involved. If the explanation quotes the same lines, markLog removes them from it.
 func (r *Recorder) markLog(res *sim.Result) {
-	r.timeline.Run.LogDropped = r.log.dropped
+	run := &r.timeline.Run
+	run.LogDropped = r.log.dropped
 	if res.Verdict == sim.Pass {
 		return
 	}
@@ -90,5 +91,9 @@ func (r *Recorder) markLog(res *sim.Result) {
 	})
 	for _, e := range lines[max(0, len(lines)-causalLogLinesMax):] {
 		e.Causal = true
+		quoted := trace.LogLine{Client: trace.None, Text: string(e.raw.Data)}.String()
+		if i := slices.Index(run.Explanation, quoted); i >= 0 {
+			run.Explanation = slices.Delete(run.Explanation, i, i+1)
+		}
 	}
 }

@@ -31,3 +31,19 @@ func TestLogIsBounded(t *testing.T) {
 	require.Equal(t, "client 1 logs: 29961", causal[0].Text)
 	require.Equal(t, "client 1 logs: 29999", causal[len(causal)-1].Text)
 }
+
+func TestLogLineIsShownOnce(t *testing.T) {
+	r := NewRecorder(nil)
+	config := r.Config(sim.Config{})
+	config.Start(&trace.Header{Clients: 1})
+	config.Event(&trace.Event{Kind: trace.ClientLogged, Step: 1, Data: []byte("connected")})
+	config.Event(&trace.Event{Kind: trace.ClientLogged, Step: 2, Data: []byte("last words")})
+
+	tl := r.Timeline(&sim.Result{
+		Verdict: sim.Violation, Step: 2, Failure: &trace.Failure{QuotesLog: true},
+		Evidence: []string{"deadlock", "printed: connected", "printed: last words"},
+	})
+	require.Contains(t, tl.Text(), "logs: connected")
+	require.NotContains(t, tl.Text(), "last words")
+	require.Equal(t, []string{"deadlock", "printed: last words"}, tl.Run.Explanation)
+}
