@@ -195,7 +195,7 @@ func DrawFinding(s *session.Session, f *sweep.Finding) (*Run, error) {
 	}
 	run.Timeline.Run.Command = f.Command
 	if f.Shrunk {
-		run.Timeline.Run.Shrunk = f.Example.Length()
+		run.Timeline.Run.Shrunk, run.Timeline.Run.ShrinkNote = f.Example.Length(), f.ShrinkNote
 	}
 	run.History = "" // Twenty visualizations would make the report slow to load.
 	return run, nil

@@ -178,7 +178,7 @@ func (s *store) link(f *Finding) {
 		saved = savedFile{}
 	}
 	f.ReplayFile, f.ReplayKnown, f.Recorded, f.SeedOnly = saved.name, saved.known, saved.run, saved.seedOnly
-	f.Shrunk = false
+	f.Shrunk, f.ShrinkNote = false, ""
 }
 
 // saveExample records f's example and saves it in a new file.
@@ -309,7 +309,7 @@ func (s *store) saveShrunk(ctx context.Context, f *Finding) error {
 	}
 	f.ReplayKnown, f.SeedOnly = run.Result.Known, false
 	if end != "" {
-		f.Recorded, f.Shrunk = abridge(run.Result), true
+		f.Recorded, f.Shrunk, f.ShrinkNote = abridge(run.Result), true, end.Note(1)
 	}
 	return nil
 }

@@ -28,8 +28,9 @@ type Finding struct {
 
 	// Recorded is the run in ReplayFile, unless that is the unshrunk run of one of the sweep's seeds. If Shrunk is set,
 	// it is the result of shrinking Example. Otherwise the file comes from an earlier sweep or a fuzzed run.
-	Recorded *sim.Result `json:"recorded,omitempty"`
-	Shrunk   bool        `json:"shrunk,omitempty"`
+	Recorded   *sim.Result `json:"recorded,omitempty"`
+	Shrunk     bool        `json:"shrunk,omitempty"`
+	ShrinkNote string      `json:"shrink_note,omitempty"` // see [session.ShrinkEnd.Note]
 
 	// Replay is the outcome of running ReplayFile, and Note explains it. They are set only if the finding comes from a
 	// replay file, in which case Runs is 0.
