@@ -229,7 +229,7 @@ func TestOmissionNamesItsEvent(t *testing.T) {
 	f := play(t, "Slack=10ms: dial, read M, step, step at=1s").Failures()[0]
 	require.Equal(t, trace.Second, f.At)
 	require.Equal(t, []string{
-		`"moved n1:1" arrives at client 0 on connection 1`,
+		fmt.Sprintf(`a reaction to step %d is missing: "moved n1:1" arrives at client 0 on connection 1`, f.Event.Step),
 		"the client should have closed connection 1 immediately; it did not react for 1000 ms, " +
 			"longer than its slack (10 ms)",
 	}, f.Evidence())

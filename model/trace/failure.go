@@ -2,6 +2,7 @@ package trace
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 
 	"ticketing/model/rule"
@@ -62,7 +63,11 @@ type Failure struct {
 // Evidence renders the failure as lines of text.
 func (f *Failure) Evidence() []string {
 	var lines []string
-	if f.Event.Kind != Nothing {
+	switch {
+	case f.Event.Kind == Nothing:
+	case f.Omission: // The event itself is not at fault.
+		lines = []string{fmt.Sprintf("a reaction to step %d is missing: %s", f.Event.Step, f.Event.String())}
+	default:
 		lines = []string{f.Event.String()}
 	}
 	return append(lines, f.Notes...)

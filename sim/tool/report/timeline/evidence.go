@@ -22,12 +22,9 @@ func (r *Recorder) explain(res *sim.Result) {
 	switch f := res.Failure; {
 	case f != nil && f.Event.Kind != trace.Nothing:
 		t.Evidence = r.invariantEvidence(f)
-		subject := f.Event.String()
+		subject := f.Evidence()[0]
 		if n := t.Evidence[0].Event; n > 0 && sameEvent(&r.event(n).raw, &f.Event) {
 			subject = r.withRequest(subject, n)
-		}
-		if f.Omission { // The event itself is not at fault.
-			subject = fmt.Sprintf("a reaction to step %d is missing: %s", f.Event.Step, subject)
 		}
 		lines = append([]string{subject}, lines[min(1, len(lines)):]...)
 	case property.OfHistory(res.Property) && len(r.stamps) > 0:
