@@ -123,7 +123,7 @@ func TestPanicShowsFileAndCallers(t *testing.T) {
 	failures, err := Failures(Options{Adapter: &a, Seeds: 1})
 	require.NoError(t, err)
 	require.Len(t, failures, 1)
-	require.Regexp(t, `^FAIL: a bug\n`+
+	require.Regexp(t, `^FAIL: panic: a bug\n`+
 		` +at \S+\.handle, simtest_test\.go:\d+\n +at \S+\.Step, simtest_test\.go:\d+\n`,
 		report.Describe(&failures[0]))
 }

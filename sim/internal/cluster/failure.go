@@ -185,7 +185,7 @@ func (c *Cluster) recoverClient() {
 			panic(recovered)
 		}
 		frames := stack.OfPanic()
-		notes := append([]string{fmt.Sprint(recovered)}, stack.Lines(frames)...)
+		notes := append([]string{fmt.Sprint("panic: ", recovered)}, stack.Lines(frames)...)
 		f := trace.Failure{Property: adapter.PropertyPanic, Site: frames[0].Function, Notes: notes}
 		e.ending.fatal = e.stamped(f)
 	}
