@@ -280,7 +280,8 @@ func (c *sweepCmd) firstTimeline(t *tool, r *sweep.Result, findings []sweep.Find
 		p := t.begin(shrinking)
 		defer p.end()
 		s.Progress = p.track
-		return report.Shrink(t.ctx, s, &findings[0])
+		first, err := report.Shrink(t.ctx, s, &findings[0])
+		return first, errors.Join(err, context.Cause(t.ctx))
 	}
 	page, err := report.DrawFinding(s, &findings[0])
 	if page == nil {
