@@ -117,23 +117,27 @@ func WriteFindings(w io.Writer, findings []sweep.Finding, t *timeline.Timeline, 
 // findingText returns the full account of a failing finding. t is the timeline of its run, or nil.
 func findingText(f *sweep.Finding, t *timeline.Timeline) string {
 	if t != nil {
-		return notesText(f) + differenceText(&f.Example) + RunText(t)
+		shown := *t
+		shown.Run.Explanation = slices.Concat(t.Run.Explanation, differenceLines(&f.Example))
+		return notesText(f) + RunText(&shown)
 	}
-	// The file's comment holds the account as it was recorded, unless only a fuzzed or different run fails now.
+
+	// The file's comment holds the account as it was recorded, unless someone has replaced it with their own words.
 	file, err := replay.Load(f.ReplayFile)
-	if err == nil && file.Comment != "" && file.Step == f.Shown().Step && f.Note == "" {
+	hasAccount := err == nil && strings.Contains(file.Comment, failPrefix)
+	if hasAccount && file.Step == f.Shown().Step && f.Note == "" { // Otherwise a fuzzed or different run fails now.
 		return notesText(f) + strings.TrimSuffix(file.Comment, "\n") + "\n"
 	}
 	return notesText(f) + logText(f.Shown()) + Describe(f.Shown())
 }
 
-// differenceText returns the line that a sweep added to r's evidence if the client also proved nondeterministic, or "".
-// A single replay cannot show that.
-func differenceText(r *sim.Result) string {
+// differenceLines returns the line that a sweep added to r's evidence if the client also proved nondeterministic, or
+// nil. A single replay cannot show that.
+func differenceLines(r *sim.Result) []string {
 	if r.Property == adapter.PropertyDeterminism || !slices.Contains(r.Violations, adapter.PropertyDeterminism) {
-		return ""
+		return nil
 	}
-	return trace.Wrap("    "+r.Evidence[len(r.Evidence)-1], 8)
+	return r.Evidence[len(r.Evidence)-1:]
 }
 
 // Shrink shrinks the example of a finding that has no replay file, and updates the finding to show the shorter run. It

@@ -5,6 +5,7 @@ import (
 	"encoding/xml"
 	"fmt"
 	"io"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +21,7 @@ import (
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
+	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
@@ -248,6 +250,21 @@ $`, text.String())
 		onPage += len(row.Findings)
 	}
 	require.Len(t, r.Findings, onPage, "the page reaches every finding")
+}
+
+func TestEditedCommentDoesNotReplaceTheExplanation(t *testing.T) {
+	f := sweep.Finding{Runs: 1, ReplayFile: filepath.Join(t.TempDir(), "a.replay")}
+	f.Example = sim.Result{Verdict: sim.Violation, Property: "cancel", Evidence: []string{"what happened"}}
+	f.Example.Scenario = "calm"
+	for comment, want := range map[string]string{
+		"the events\nFAIL: as recorded": "^the events\nFAIL: as recorded\n$",
+		"see ticket 123":                "^FAIL: what happened\n",
+	} {
+		file := replay.OfSeed(&f.Example)
+		file.Comment = comment
+		require.NoError(t, file.Save(f.ReplayFile))
+		require.Regexp(t, want, findingText(&f, nil))
+	}
 }
 
 func TestSentence(t *testing.T) {

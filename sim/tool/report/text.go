@@ -73,9 +73,12 @@ func Describe(r *sim.Result) string {
 	return explanation(r, append(slices.Clip(r.Evidence), when))
 }
 
+// failPrefix begins the explanation of a run that fails.
+const failPrefix = "FAIL: "
+
 // explanation formats the lines that say what happened in r, followed by the violated property.
 func explanation(r *sim.Result, lines []string) (text string) {
-	prefix := "FAIL: "
+	prefix := failPrefix
 	if r.Verdict == sim.Unknown || !r.Fails() {
 		prefix = ""
 	}
