@@ -33,6 +33,7 @@ type conn struct {
 	received      bool       // at least one byte has arrived
 	handshakeDone bool       // the node has passed a leader check
 	handshakeAt   demux.Time // when handshakeDone was set
+	hadOverdue    bool       // a reply has been overdue
 	failure       *failure   // why the connection ended or was closed; nil until then
 	ended         bool       // the core has been given InputClosed
 	writing       bool       // a write is in flight

@@ -15,9 +15,13 @@ type outage struct {
 	logged map[failureKey]bool // the failures that were already logged
 	warned bool                // the outage itself was logged
 	clock  outageClock
+
+	overdueAt demux.Time // when a connection first ended after an overdue reply, or demux.Never
 }
 
-func newOutage(leader string) *outage { return &outage{leader: leader, logged: map[failureKey]bool{}} }
+func newOutage(leader string) *outage {
+	return &outage{leader: leader, logged: map[failureKey]bool{}, overdueAt: demux.Never}
+}
 
 // An outageClock measures for how long calls have been waiting for a connection to the leader.
 type outageClock struct {
@@ -68,9 +72,16 @@ func (l *loop) logFailure(c *conn, kind failureKey) {
 	l.log.Log(context.Background(), level, "connection ended", "addr", c.addr, "generation", c.gen,
 		"error", c.failure.text)
 
-	if kind.why == demux.ReasonCancel || kind.why == demux.ReasonShut {
-		o.clock = outageClock{} // Callers that keep giving up on a held lock get no reply from a healthy service either.
+	if kind.why == demux.ReasonShut || kind.why == demux.ReasonCancel && !c.hadOverdue {
+		o.clock = outageClock{} // Restart the clock: we closed this connection, which says nothing about the service.
 		return
+	}
+	if c.hadOverdue {
+		// The clock stops at each handshake, because a call may then be queued for a held lock. If replies are overdue
+		// on two connections and none arrives in between, that time was part of the outage after all.
+		now := l.now()
+		o.overdueAt = min(o.overdueAt, now)
+		o.clock.age = max(o.clock.age, time.Duration(now-o.overdueAt))
 	}
 	o.logged[kind] = true
 	if isRepeat || kind.why != demux.ReasonMoved { // A first redirect usually leads to a working leader.
@@ -100,8 +111,14 @@ func (l *loop) warnOfLongOutage() {
 // endOutageIfStable ends the outage once the current connection has stayed up for ConnectTimeout after its handshake.
 // Usually a reply ends the outage first, but an acquire can wait for hours. The handshake alone is not enough, because
 // a broken leader can pass it and then fail every request (rule proven).
+//
+// Once a reply has been overdue, only a reply ends the outage. If the leader answers no request, each connection stays
+// up until its own reply is overdue, which can take longer than ConnectTimeout.
 func (l *loop) endOutageIfStable() {
 	if l.outage == nil || !l.core.HandshakeDone() {
+		return
+	}
+	if l.outage.overdueAt != demux.Never || l.current.hadOverdue {
 		return
 	}
 	if time.Duration(l.now()-l.current.handshakeAt) >= l.opts.ConnectTimeout {

@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/clienttest"
+	"ticketing/client/wire"
 )
 
 // A logged is a client of three nodes whose log is kept at slog's default level.
@@ -25,8 +27,30 @@ type logged struct {
 	addrs  []string
 	down   [3]atomic.Bool // the node refuses dials
 
+	ignoresRequests, ignoresChecks atomic.Bool // see socket
+
 	mu  sync.Mutex
 	log strings.Builder
+}
+
+// A socket is a connection to a node that can ignore what follows the handshake. Such a write still succeeds, as it
+// does when the kernel buffers it. In contrast, a write to a stalled node of clienttest blocks.
+type socket struct {
+	net.Conn
+	logged *logged
+	writes int
+}
+
+func (s *socket) Write(data []byte) (int, error) {
+	ignores := &s.logged.ignoresRequests
+	if string(data) == leaderCheck(wire.OpRelease) {
+		ignores = &s.logged.ignoresChecks
+	}
+	s.writes++
+	if s.writes > 1 && ignores.Load() {
+		return len(data), nil
+	}
+	return s.Conn.Write(data)
 }
 
 func withLog(t *testing.T, test func(t *testing.T, l *logged)) {
@@ -41,7 +65,11 @@ func withLog(t *testing.T, test func(t *testing.T, l *logged)) {
 					return nil, errors.New("connection refused")
 				}
 			}
-			return dial(ctx, addr)
+			conn, err := dial(ctx, addr)
+			if err != nil {
+				return nil, err
+			}
+			return &socket{Conn: conn, logged: l}, nil
 		}
 		o.Grace, o.Logger = 0, slog.New(slog.NewTextHandler(l, nil))
 		l.addrs, l.client = o.Addrs, start(t, o)
@@ -66,12 +94,14 @@ func (l *logged) take() string {
 	return l.log.String()
 }
 
-// do calls Do with the given timeout.
-func (l *logged) do(timeout time.Duration) error {
+// do calls Do with the shortest wait and the given timeout.
+func (l *logged) do(timeout time.Duration) error { return l.doWithin(0, timeout) }
+
+func (l *logged) doWithin(wait, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(background, timeout)
 	defer cancel()
 	nothing := func(context.Context, *client.Grant) error { return nil }
-	_, err := l.client.Do(ctx, "key", client.AcquireOptions{Lease: time.Second}, nothing)
+	_, err := l.client.Do(ctx, "key", within(wait), nothing)
 	return err
 }
 
@@ -103,24 +133,37 @@ func TestOutageWarnsOnce(t *testing.T) {
 		},
 		"the leader is frozen":             stall(clienttest.BeforeChallenge),
 		"the leader passes only the check": stall(clienttest.AfterHandshake),
+		"the leader answers only checks":   func(l *logged, on bool) { l.ignoresRequests.Store(on) },
+		"the leader answers nothing": func(l *logged, on bool) {
+			l.ignoresRequests.Store(on)
+			l.ignoresChecks.Store(on)
+		},
+	}
+	callers := []struct{ wait, timeout time.Duration }{
+		{0, 200 * time.Millisecond},
+		{0, time.Hour},
+		{defaults.ConnectTimeout * 7 / 10, time.Hour},
+		{defaults.ConnectTimeout * 3, time.Hour},
+		{defaults.ConnectTimeout * 30, time.Hour},
 	}
 	for name, set := range outages {
-		for _, timeout := range []time.Duration{200 * time.Millisecond, time.Hour} {
-			t.Run(name+"/"+timeout.String(), func(t *testing.T) {
+		for _, caller := range callers {
+			t.Run(fmt.Sprintf("%s/wait=%v,timeout=%v", name, caller.wait, caller.timeout), func(t *testing.T) {
 				withLog(t, func(t *testing.T, l *logged) {
 					set(l, true)
 					failFor := func(d time.Duration) {
 						for began := time.Now(); time.Since(began) < d; time.Sleep(time.Second) {
-							require.Error(t, l.do(timeout))
+							require.Error(t, l.doWithin(caller.wait, caller.timeout))
 						}
 					}
-					failFor(2 * defaults.ConnectTimeout)
+					failFor(2 * (defaults.ConnectTimeout + caller.wait))
 					log := l.take()
 					require.Equal(t, 1, strings.Count(log, `level=WARN msg="leader unavailable"`), log)
 					require.NotContains(t, log, "leader available")
 
 					failFor(time.Minute)
-					l.take() // By now, every node has failed in every way that it can.
+					// By now, every node has failed in every way that it can.
+					require.NotRegexp(t, "leader (un)?available", l.take())
 					failFor(10 * time.Minute)
 					require.Empty(t, l.take())
 
@@ -150,6 +193,52 @@ func TestOneLongWaitWarnsAndRecovers(t *testing.T) {
 		l.SetLeader(0)
 		time.Sleep(3 * defaults.ConnectTimeout)
 		l.requireRecovery(t, l.take(), 0)
+	})
+}
+
+// The first reply becomes overdue just before the new connection has been up for ConnectTimeout.
+func TestMuteLeaderDoesNotEndAnElection(t *testing.T) {
+	withLog(t, func(t *testing.T, l *logged) {
+		l.ignoresRequests.Store(true)
+		l.SetLeader(2)
+		synctest.Wait()
+		require.Error(t, l.doWithin(defaults.ConnectTimeout-defaults.Grace-time.Second, time.Hour))
+		time.Sleep(time.Minute)
+		require.NotContains(t, l.take(), "leader available")
+	})
+}
+
+// Each call gives up before the service replies that the lock is still held.
+func TestReplyToExpiredCallIsRecovery(t *testing.T) {
+	withLog(t, func(t *testing.T, l *logged) {
+		acquire(t, l.client, "key")
+		l.ignoresRequests.Store(true)
+		for range 10 {
+			require.Error(t, l.do(time.Hour))
+		}
+		require.Contains(t, l.take(), "leader unavailable")
+
+		l.ignoresRequests.Store(false)
+		for range 50 {
+			require.Error(t, l.do(200*time.Millisecond))
+		}
+		l.requireRecovery(t, l.take(), 0)
+	})
+}
+
+// The replacement of a frozen leader keeps a call queued for a long time, and then steps down.
+func TestLongWaitAfterFailoverIsNoWarning(t *testing.T) {
+	withLog(t, func(t *testing.T, l *logged) {
+		_, _, err := l.client.Acquire(background, "key", client.AcquireOptions{Lease: time.Hour})
+		require.NoError(t, err)
+		l.ignoresRequests.Store(true)
+		require.Error(t, l.do(time.Hour))
+		time.Sleep(defaults.ReplyStall)
+		l.ignoresRequests.Store(false)
+
+		time.AfterFunc(10*time.Minute, func() { l.SetLeader(-1) })
+		require.Error(t, l.doWithin(20*time.Minute, time.Hour))
+		require.NotContains(t, l.take(), "WARN")
 	})
 }
 
@@ -201,6 +290,20 @@ func TestCancellationIsNoRecovery(t *testing.T) {
 		log := l.take()
 		require.Equal(t, 1, strings.Count(log, "leader unavailable"), log)
 		require.NotContains(t, log, "leader available")
+	})
+}
+
+// Every connection ends with a cancellation, after a reply has become overdue on it.
+func TestCancellationDoesNotHideOverdueReplies(t *testing.T) {
+	withLog(t, func(t *testing.T, l *logged) {
+		l.ignoresRequests.Store(true)
+		for range 10 {
+			require.Error(t, l.do(time.Hour))
+			ctx, cancel := context.WithCancel(background)
+			time.AfterFunc(defaults.ReplyStall/2, cancel)
+			l.client.Acquire(ctx, "key", minute)
+		}
+		require.Equal(t, 1, strings.Count(l.take(), "leader unavailable"))
 	})
 }
 

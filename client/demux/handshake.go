@@ -63,6 +63,19 @@ func (m *Machine) HandshakeDone() bool {
 	return c != nil && c.handshakeDone
 }
 
+// Proven reports whether the current connection has delivered the reply to a request, even one whose call has already
+// returned (rule proven).
+func (m *Machine) Proven() bool {
+	c := m.current()
+	return c != nil && c.proven
+}
+
+// HadOverdue reports whether a reply has ever been overdue on the current connection (rule overdue).
+func (m *Machine) HadOverdue() bool {
+	c := m.current()
+	return c != nil && c.hadOverdue
+}
+
 // prove records that c's node answered a request, which is the only reliable sign of a working node (rule proven). It
 // resets the backoffs and the dial timeout. If c later closes, we redial the same node unless we have a leader hint.
 func (m *Machine) prove(c *conn) {
