@@ -20,7 +20,8 @@ import (
 	"ticketing/client/clienttest"
 )
 
-// A fakeNetwork stands behind the default dialer. Every name has one address for each of its hosts.
+// A fakeNetwork stands behind the default dialer. Every name has one address for each of its hosts, except for those
+// that are nil. All other addresses refuse connections.
 type fakeNetwork struct {
 	server *clienttest.Server
 	lookup time.Duration // how long a lookup takes
@@ -57,8 +58,10 @@ func (n *fakeNetwork) LookupIPAddr(ctx context.Context, name string) (ips []net.
 	if len(n.hosts) == 0 {
 		return nil, &net.DNSError{Name: name, Err: "no such host"}
 	}
-	for i := range n.hosts {
-		ips = append(ips, net.IPAddr{IP: net.IPv4(127, 0, 0, byte(i))})
+	for i, h := range n.hosts {
+		if h != nil {
+			ips = append(ips, net.IPAddr{IP: net.IPv4(127, 0, 0, byte(i))})
+		}
 	}
 	return ips, nil
 }
@@ -67,6 +70,9 @@ func (n *fakeNetwork) DialContext(ctx context.Context, _, addr string) (net.Conn
 	var i int
 	if _, err := fmt.Sscanf(addr, "127.0.0.%d:5225", &i); err != nil {
 		return nil, err
+	}
+	if i >= len(n.hosts) || n.hosts[i] == nil {
+		return refuses(ctx, n.server)
 	}
 	return n.hosts[i](ctx, n.server)
 }
@@ -224,6 +230,27 @@ func TestEachNewDialFailureIsLogged(t *testing.T) {
 		require.Len(t, lines, len(want))
 		for i, obstacle := range want {
 			require.Contains(t, lines[i], obstacle)
+		}
+	})
+}
+
+// A node comes back under the same name with another address, as a pod does. The old address may even belong to another
+// service by then, so the client must not wait for it to fail.
+func TestNameMovesToAnotherAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := clienttest.New(clienttest.Options{})
+		t.Cleanup(s.Close)
+		var current atomic.Pointer[fakeNetwork]
+		o := client.Options{Addrs: []string{"locks.test:5225"}}
+		o.SetNetwork(changingNetwork{&current})
+		c := start(t, o)
+
+		for move, hosts := range [][]host{{healthy}, {nil, healthy}, {nil, nil, healthy}} {
+			current.Store(&fakeNetwork{server: s, hosts: hosts})
+			acquire(t, c, fmt.Sprint("key", move))
+			require.EqualValues(t, move+1, c.Stats().Dials)
+			s.Network.Reset()
+			synctest.Wait()
 		}
 	})
 }
