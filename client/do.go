@@ -27,6 +27,9 @@ import (
 // they take longer, the lock stays held until its lease expires, the Ending is NotEnded, and Close returns
 // ErrUnreleased.
 //
+// Cancelling ctx during the acquire can leave the lock held for the whole lease. To stop a program, call Close instead;
+// see Stopping at a signal in the package documentation.
+//
 // Do passes ctx to fn unchanged, and calls fn even if ctx is done by the time the lock is granted. Neither Close nor
 // lease expiry cancels ctx; the client cannot know when a lease expires. Do returns an error if fn is nil.
 func (c *Client) Do(ctx context.Context, key string, o AcquireOptions,

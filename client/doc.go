@@ -60,9 +60,29 @@
 //   - After ErrIndeterminate, do not assume that you hold the lock, or that it is free. The protocol has no way to ask
 //     what happened to a request. You can acquire again but may have to wait for a lease to expire, so prefer short
 //     leases.
-//   - Bound the wait with AcquireOptions.Wait or a context deadline instead of cancelling. Cancelling an acquire that
-//     was already sent closes the connection, which fails every other in-flight acquire with ErrIndeterminate. Also, if
-//     every call is cancelled before its reply is overdue, the client never detects a broken node.
+//   - Bound the wait with AcquireOptions.Wait or a context deadline instead of cancelling. To cancel an acquire that
+//     was already sent, the protocol requires the client to close the connection. Every other in-flight acquire then
+//     fails with ErrIndeterminate, and a lock that was just granted to any of them stays held for its whole lease.
+//     Also, if every call is cancelled before its reply is overdue, the client never detects a broken node.
+//
+// # Stopping at a signal
+//
+// Do not pass the context of [os/signal.NotifyContext] to Acquire or Do. When replicas stop together, the holder's
+// release often hands the lock to a replica that is just cancelling. Nobody can then get the lock until that lease
+// expires, and Close reports no error. Call [Client.Close] instead, which releases a grant that arrives within
+// Options.CloseGrace:
+//
+//	func runUntilSignal(ctx context.Context, c *client.Client, work func(context.Context, uint64) error) error {
+//		ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+//		defer stop()
+//		context.AfterFunc(ctx, func() { c.Close(context.Background()) }) // ends a waiting acquire safely
+//
+//		o := client.AcquireOptions{Wait: time.Minute, Lease: time.Minute}
+//		_, err := c.Do(context.WithoutCancel(ctx), "ledger", o, func(_ context.Context, g *client.Grant) error {
+//			return work(ctx, g.Token()) // must return within Options.CloseGrace once ctx is done
+//		})
+//		return errors.Join(err, c.Close(context.Background())) // do not exit before Close has returned
+//	}
 //
 // # Implementation
 //

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"ticketing/client"
@@ -77,4 +80,39 @@ func ExampleClient_Do() {
 	// Output:
 	// written
 	// released
+}
+
+func runUntilSignal(ctx context.Context, c *client.Client, work func(context.Context, uint64) error) error {
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(ctx, func() { c.Close(context.Background()) }) // ends a waiting acquire safely
+
+	o := client.AcquireOptions{Wait: time.Minute, Lease: time.Minute}
+	_, err := c.Do(context.WithoutCancel(ctx), "ledger", o, func(_ context.Context, g *client.Grant) error {
+		return work(ctx, g.Token()) // must return within Options.CloseGrace once ctx is done
+	})
+	return errors.Join(err, c.Close(context.Background())) // do not exit before Close has returned
+}
+
+// A program that stops at a signal closes its client instead of cancelling its acquires.
+func Example_stopAtSignal() {
+	srv := clienttest.New(clienttest.Options{})
+	defer srv.Close()
+	c, err := client.New(srv.ClientOptions())
+	if err != nil {
+		panic(err)
+	}
+
+	ctx, interrupt := context.WithCancel(context.Background())
+	defer interrupt()
+	err = runUntilSignal(ctx, c, func(ctx context.Context, token uint64) error {
+		interrupt() // stands in for the signal
+		<-ctx.Done()
+		return nil
+	})
+	fmt.Println("error:", err)
+	fmt.Println("locks held:", srv.Status().Locks)
+	// Output:
+	// error: <nil>
+	// locks held: 0
 }
