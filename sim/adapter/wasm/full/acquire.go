@@ -59,7 +59,6 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	g := &grant{process: p, doSpan: span{key: key}, doContext: a.base}
 	a.ctx = g.doSpan.attach(a.span.attach(a.base, "acquire"), "release")
 	if !wire03.ValidKey([]byte(key)) || max(wait, lease) > durationMax {
-		a.options = client.AcquireOptions{Wait: wait, Lease: lease} // A shortfall could make the options valid.
 		a.checkRefusal()
 		return guest.Grant{}, trace.NotSent
 	}

@@ -10,23 +10,13 @@ import (
 	"ticketing/sim/adapter"
 )
 
-// shortfalls lists amounts that we subtract from waits and leases to test rounding. The original durations are whole
-// seconds, so a correct client restores them by rounding up.
-var shortfalls = [...]time.Duration{
-	0,                             // catches rounding up a value that is already exact
-	time.Nanosecond,               // catches truncating to seconds
-	600 * time.Millisecond,        // catches rounding to the nearest second
-	time.Second - time.Nanosecond, // catches truncating or rounding to any smaller unit
-}
-
 // drawDurations returns options that round up to wait and lease, which are whole seconds.
 func (p *process) drawDurations(wait, lease time.Duration) client.AcquireOptions {
 	if wait == time.Second && p.oneIn("zero-wait", 4) { // A wait of 0 also queues for one second.
 		wait = 0
 	}
-	wait -= oneOf(p, "wait-shortfall", shortfalls[:]...)
-	lease -= oneOf(p, "lease-shortfall", shortfalls[:]...)
-	return client.AcquireOptions{Wait: max(wait, 0), Lease: max(lease, time.Millisecond)}
+	wait, lease = p.env.Shorten(wait, lease, time.Nanosecond)
+	return client.AcquireOptions{Wait: wait, Lease: lease}
 }
 
 // wholeSeconds rounds d up to whole seconds, and to at least one (rule seconds).

@@ -32,7 +32,8 @@ import (
 type Client struct {
 	// Acquire requests a lock and returns Granted, TimedOut, Busy, NotSent or Indeterminate. The Grant is ignored
 	// unless the outcome is Granted. ctx is cancelled or given a deadline only if the client's traits allow it. If the
-	// wire cannot carry the key, wait or lease, Acquire must return NotSent or Failed.
+	// wire cannot carry the key, wait or lease, Acquire must return NotSent or Failed. Valid waits and leases are whole
+	// seconds; if the client's API takes fractions, pass them through [Env.Shorten].
 	Acquire func(ctx context.Context, key string, wait, lease time.Duration) (Grant, trace.Outcome)
 	// Close shuts down the client. It is required if [trace.Traits.Shutdown] is set and may be called more than once.
 	Close func()
@@ -53,7 +54,7 @@ type Client struct {
 type Grant struct {
 	Token uint64 // fencing token
 	// Lease is the lease duration reported by the client, or zero if it reports none. The simulator verifies this
-	// value.
+	// value, rounded up to whole seconds.
 	Lease time.Duration
 	// ValidUntil is the lease expiration time reported by the client, or zero if it reports none. The lease must be
 	// counted from before the request is written (rule terms), and no other caller may get the lock until it ends.
@@ -111,6 +112,7 @@ type Env struct {
 	origin  time.Time       // process start time; input deadlines are relative to it
 	dialed  map[string]bool // every address that the client has dialed
 	sockets leak.Sockets
+	wire    trace.Wire // from the client's traits
 }
 
 // Main hands control to the simulator and never returns. Each client process calls start once to create its client. The
@@ -128,6 +130,7 @@ func Main(traits trace.Traits, start func(*Env) (*Client, error)) {
 	setup := parseSetup(receive())
 	seedRuntime(setup.Seed)
 	p := newProcess(&setup)
+	p.env.wire = traits.Wire
 	allowPreemption(p.env)
 	go p.start(start, traits)
 	for {

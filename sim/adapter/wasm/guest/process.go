@@ -133,7 +133,8 @@ func (p *process) acquire(in adapter.Input) {
 			p.grants[in.Op] = &heldGrant{Grant: grant}
 			p.leaks.unsettled++
 			e.Token = grant.Token
-			e.Lease = uint32((grant.Lease + time.Millisecond - 1) / time.Millisecond)
+			// Round up, because a client may report the lease that it got from Env.Shorten.
+			e.Lease = uint32((grant.Lease + time.Second - 1).Truncate(time.Second).Milliseconds())
 			e.Valid = max(0, time.Until(grant.ValidUntil))
 		}
 		emit(&e)
