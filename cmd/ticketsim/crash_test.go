@@ -34,6 +34,9 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 	if crashKind == "exit-at-once" {
 		os.Exit(0)
 	}
+	if crashKind == "sleep" {
+		time.Sleep(time.Hour)
+	}
 	if crashKind == "refuse" && in.Kind == demux.InputAcquire {
 		return []demux.Effect{{Kind: demux.EffectComplete, Op: in.Op, Outcome: demux.NotSent}}
 	}

@@ -43,7 +43,7 @@ func (c *reportCmd) Run(t *tool) error {
 
 	// If the findings cannot be drawn, write the report anyway, without their pages.
 	err = c.draw(t, r)
-	err = errors.Join(err, checkReport(r, found.empty), context.Cause(t.ctx))
+	err = errors.Join(cmp.Or(context.Cause(t.ctx), err), checkReport(r, found.empty))
 	_, r.Reasons = explainStatus(err)
 	c.print(t, r)
 	return errors.Join(err, removeErr, c.write(t, r))
@@ -55,7 +55,7 @@ func (c *reportCmd) draw(t *tool, r *report.Report) error {
 	if i < 0 {
 		return nil
 	}
-	s, err := t.session(r.Findings[i].Example.Spec, c.named())
+	s, err := t.interruptibleSession(r.Findings[i].Example.Spec, c.named())
 	if err != nil {
 		return err
 	}

@@ -38,12 +38,12 @@ func (c *runCmd) runDirectory(t *tool) error {
 	p := t.begin(work{unit: "replay files"})
 	defer p.end()
 	for i, file := range files {
-		if t.ctx.Err() != nil {
-			break
-		}
 		p.update(uint64(i), uint64(len(files)), fmt.Sprintf("%d still fail", states[session.StillFails]))
 
 		r, err := c.replayFile(t, file, known)
+		if t.ctx.Err() != nil {
+			break
+		}
 		if isHostLimit(err) {
 			if r.Command != "" { // Otherwise the client did not even start.
 				err = errors.Join(err, limitHint(r.Command))
@@ -91,7 +91,7 @@ func (c *runCmd) replayFile(t *tool, path string, known spec.Known) (outcome, er
 	if err != nil {
 		return unreadable(path), err
 	}
-	s, err := t.session(file.Spec, c.clientFlags)
+	s, err := t.interruptibleSession(file.Spec, c.clientFlags)
 	if err != nil {
 		return unreadable(path), err
 	}

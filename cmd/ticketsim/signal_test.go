@@ -76,6 +76,14 @@ func TestIgnoredSignalStaysIgnored(t *testing.T) {
 	}
 }
 
+func TestInterruptedSweepAbandonsItsRuns(t *testing.T) {
+	s := startSweep(t, "CRASH=sleep STEP_CPU=1h exec ticketcrash sweep", "seeds")
+	got, stdout, stderr := s.finish(t, syscall.SIGTERM)
+	require.Equal(t, statusTerminated, got, stderr)
+	require.Regexp(t, "^0 seeds of calm.*: nothing ran", stdout)
+	require.Contains(t, stderr, "ticketsim: interrupted; nothing ran\n")
+}
+
 func TestLogOfKilledSweepReproducesFinding(t *testing.T) {
 	s := startSweep(t, "exec ticketbad sweep --quiet", "found ")
 	s.finish(t, syscall.SIGKILL)

@@ -217,3 +217,13 @@ func (t *tool) session(s sim.Spec, named clientFlags) (*session.Session, error) 
 	}
 	return session.New(a), nil
 }
+
+// interruptibleSession is like [tool.session], but a signal abandons the session's runs. Use it in a command that has
+// results to print after a signal, because one run can outlast signalTimeout.
+func (t *tool) interruptibleSession(s sim.Spec, named clientFlags) (*session.Session, error) {
+	a, err := t.client(s, named)
+	if err != nil {
+		return nil, err
+	}
+	return session.New(session.Interruptible(t.ctx, a)), nil
+}

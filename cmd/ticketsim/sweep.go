@@ -270,7 +270,7 @@ func (c *sweepCmd) firstTimeline(t *tool, r *sweep.Result, findings []sweep.Find
 	if !isFinished || len(findings) == 0 || findings[0].Command == "" || findings[0].IsLimit() {
 		return nil, nil
 	}
-	s, err := t.session(r.Spec, c.clientFlags)
+	s, err := t.interruptibleSession(r.Spec, c.clientFlags)
 	if err != nil {
 		return nil, err
 	}
@@ -281,11 +281,11 @@ func (c *sweepCmd) firstTimeline(t *tool, r *sweep.Result, findings []sweep.Find
 		defer p.end()
 		s.Progress = p.track
 		first, err := report.Shrink(t.ctx, s, &findings[0])
-		return first, errors.Join(err, context.Cause(t.ctx))
+		return first, cmp.Or(context.Cause(t.ctx), err)
 	}
 	page, err := report.DrawFinding(s, &findings[0])
 	if page == nil {
-		return nil, err
+		return nil, cmp.Or(context.Cause(t.ctx), err)
 	}
 	return page.Timeline, nil
 }

@@ -4,6 +4,7 @@
 package adapter
 
 import (
+	"context"
 	"time"
 
 	"ticketing/model/fault"
@@ -61,6 +62,8 @@ type Adapter struct {
 	Sandboxed bool
 	// Worker is the command line that runs this executable as a worker process; see session.Isolate.
 	Worker []string
+	// Interrupt, if not nil, abandons the client's runs once it is done; see session.Interruptible.
+	Interrupt context.Context
 	// Build is a hash of the client's code, or 0 if the client is compiled into the simulator.
 	Build uint64
 	// GoVersion is the Go release that compiled a guest, such as "go1.26.1". It is empty for other clients.

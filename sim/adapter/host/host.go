@@ -29,6 +29,10 @@ const (
 	Killed      Limit = "the host keeps killing a process, as it does when it is out of memory"
 )
 
+// Interrupted is the error of a run that was abandoned; see session.Interruptible. Like a limit of the host, it says
+// nothing about the client, and the work can be repeated later.
+const Interrupted Limit = "interrupted"
+
 // Reached reports whether err wraps a [Limit].
 func Reached(err error) bool {
 	_, ok := errors.AsType[Limit](err)

@@ -6,6 +6,7 @@ package session
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -16,6 +17,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/core"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/explore"
@@ -57,6 +59,15 @@ func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
 	isolated := *a
 	isolated.Worker = append([]string{os.Args[0]}, args...)
 	return &isolated
+}
+
+// Interruptible returns a copy of the adapter whose runs are abandoned once ctx is done, and return an error that wraps
+// host.Interrupted. A run in a worker process ends immediately, and any other run at its next step. If a is nil, the
+// copy runs this module's client core.
+func Interruptible(ctx context.Context, a *adapter.Adapter) *adapter.Adapter {
+	interruptible := *cmp.Or(a, core.Default)
+	interruptible.Interrupt = ctx
+	return &interruptible
 }
 
 // Debugged reports whether this process was started by a debugger or another tracer, such as strace. Set the

@@ -1,11 +1,14 @@
 package sweep_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -40,12 +43,27 @@ func (c starved) CopyFrom(src adapter.Client) { c.Client.CopyFrom(src.(starved).
 
 var oneClient = sim.Spec{Scenario: "capacity", Clients: 1, Callers: 8, Keys: 1, Ops: 64}
 
-// sweepInto runs or continues a whole sweep of three seeds in dir.
-func sweepInto(t *testing.T, dir string, first uint64, a *adapter.Adapter) (*sweep.Result, error) {
+// planOf returns the plan of a sweep of three seeds.
+func planOf(dir string, first uint64, a *adapter.Adapter) *sweep.Plan {
 	flags := sweep.Flags{Seeds: sweep.Range{From: first, To: first + 3}}
 	plan := sweep.PlanOf(dir, oneClient, flags, sweep.Inputs{Client: a})
 	plan.Comment = report.Comment
-	r, err := plan.Run(t.Context())
+	return plan
+}
+
+// buggyCore returns a core with a bug, and a seed that finds the bug.
+func buggyCore(t *testing.T) (*adapter.Adapter, uint64) {
+	buggy := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
+	return buggy, seedtest.Find(t, 1000, "fails", func(seed uint64) bool {
+		res, err := session.New(buggy).Run(seed, sim.Config{Spec: oneClient})
+		require.NoError(t, err)
+		return res.Fails()
+	})
+}
+
+// sweepInto runs or continues a whole sweep of three seeds in dir.
+func sweepInto(t *testing.T, dir string, first uint64, a *adapter.Adapter) (*sweep.Result, error) {
+	r, err := planOf(dir, first, a).Run(t.Context())
 	require.Equal(t, err == nil, r.Verdict != nil, "only a sweep without an error is finished")
 	return r, err
 }
@@ -53,12 +71,7 @@ func sweepInto(t *testing.T, dir string, first uint64, a *adapter.Adapter) (*swe
 // A sweep runs seeds, repeats them, shrinks findings and replays files. Whichever of those runs meets a limit, the
 // sweep stops, and once it is continued, it leaves the same results and files as if nothing had happened.
 func TestLimitInAnyRunLeavesNoTrace(t *testing.T) {
-	buggy := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
-	first := seedtest.Find(t, 1000, "fails", func(seed uint64) bool {
-		res, err := session.New(buggy).Run(seed, sim.Config{Spec: oneClient})
-		require.NoError(t, err)
-		return res.Fails()
-	})
+	buggy, first := buggyCore(t)
 	for name, client := range map[string]*adapter.Adapter{"correct": core.Default, "buggy": buggy} {
 		var countdown atomic.Int64
 		a := *client
@@ -96,6 +109,81 @@ func TestLimitInAnyRunLeavesNoTrace(t *testing.T) {
 		require.Positive(t, stops) // A restart in a discarded copy of the cluster stops nothing.
 		t.Log(name, starts, stops)
 	}
+}
+
+// A hooked client calls a function whenever it starts.
+type hooked struct {
+	*core.Client
+	onStart func()
+}
+
+func (c hooked) Start(now trace.Time, s *adapter.Setup) error {
+	c.onStart()
+	return c.Client.Start(now, s)
+}
+
+func (c hooked) CopyFrom(src adapter.Client) { c.Client.CopyFrom(src.(hooked).Client) }
+
+// withHook returns a copy of a, with few repetitions and little shrinking, whose clients call onStart.
+func withHook(a *adapter.Adapter, onStart func()) *adapter.Adapter {
+	copied := *a
+	copied.Cost, copied.ShrinkSteps = 64, 4000
+	copied.New = func() adapter.Client { return hooked{a.New().(*core.Client), onStart} }
+	return &copied
+}
+
+// Whichever run is in progress when a sweep is interrupted, no later run starts, and the interruption is neither an
+// error nor a finding. Once the sweep is continued, it leaves the same files as if nothing had happened.
+func TestInterruptionAbandonsAnyRun(t *testing.T) {
+	buggy, first := buggyCore(t)
+	starts, interruptAt := 0, 0
+	var interrupt func()
+	a := withHook(buggy, func() {
+		if starts++; starts == interruptAt {
+			interrupt()
+		}
+	})
+	twice := func() map[string]string {
+		dir := t.TempDir()
+		starts = 0
+		for finished := 0; finished < 2; { // The second sweep replays the findings of the first.
+			var ctx context.Context
+			ctx, interrupt = context.WithCancel(t.Context())
+			r, err := planOf(dir, first, a).Run(ctx)
+			require.NoError(t, err)
+			for _, f := range sweep.Findings(r) {
+				require.Equal(t, sim.Violation, f.Example.Verdict, f.ID)
+				require.NotEqual(t, adapter.PropertyDeterminism, f.Example.Property)
+				if f.ReplayFile != "" {
+					require.FileExists(t, f.ReplayFile)
+				}
+			}
+			if ctx.Err() == nil {
+				finished++
+				continue
+			}
+			require.Nil(t, r.Verdict)
+			require.Equal(t, interruptAt, starts)
+		}
+		return replayFiles(t, dir)
+	}
+
+	want := twice()
+	for n := range starts {
+		interruptAt = n + 1
+		require.Equal(t, want, twice(), "start %d", interruptAt)
+	}
+}
+
+func TestTimeLimitAbandonsNoRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		plan := planOf("", 0, withHook(core.Default, func() { time.Sleep(time.Minute) }))
+		plan.Flags.For = time.Second
+		r, err := plan.Run(t.Context())
+		require.NoError(t, err)
+		require.NotNil(t, r.Verdict)
+		require.EqualValues(t, 1, r.Seeds)
+	})
 }
 
 // An endless client ends every run as the step limit does.

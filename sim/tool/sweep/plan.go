@@ -3,6 +3,7 @@ package sweep
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"ticketing/sim"
@@ -73,6 +74,8 @@ type Watcher interface {
 //
 // Run returns an error from Load or the directory, or a [LimitError]. Failing seeds and cancellation are not errors.
 // The sweep is left unfinished, without a Verdict, if it cannot start, reaches a limit of the host, or ctx is done.
+//
+// Once ctx is done, Run abandons the runs in progress. In contrast, it lets them finish when Flags.For has passed.
 func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
 	r = p.newResult()
 	var s *store
@@ -87,7 +90,8 @@ func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
 	if err != nil {
 		return r, err
 	}
-	runner := session.New(in.Client)
+	client := session.Interruptible(ctx, in.Client)
+	runner := session.New(client)
 	runner.Known, r.Known = in.Known, in.Known
 	r.Code = Code{Build: runner.Build(), Commit: in.Commit, GoVersion: runner.Adapter().GoVersion}
 	if err := s.begin(runner, p.Comment); err != nil {
@@ -95,12 +99,12 @@ func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
 	}
 
 	p.Watcher.Begin(Replaying, r)
-	if err := s.replay(ctx); err != nil {
+	if err := unlessInterrupted(s.replay(ctx)); err != nil {
 		return r, err
 	}
 	p.Watcher.Begin(Seeding, r)
 	isLimit := func(err error) bool { return host.Reached(host.Explain(err)) }
-	if err = p.runSeeds(ctx, r, s, in.Client); !isLimit(err) {
+	if err = p.runSeeds(ctx, r, s, client); !isLimit(err) {
 		// An error that is not a limit finishes the sweep. A continuation would meet the error again or, after a crash
 		// that does not recur, pass.
 		r.Stopped = err
@@ -110,7 +114,15 @@ func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
 	if !isLimit(err) && ctx.Err() == nil {
 		r.Verdict = new(p.Judge(r))
 	}
-	return r, cmp.Or(err, s.save())
+	return r, cmp.Or(unlessInterrupted(err), s.save())
+}
+
+// unlessInterrupted returns err, or nil if err only says that a run was abandoned.
+func unlessInterrupted(err error) error {
+	if errors.Is(err, host.Interrupted) {
+		return nil
+	}
+	return err
 }
 
 // runSeeds runs the seeds that r still lacks, for the time that remains, and keeps r and its file current.

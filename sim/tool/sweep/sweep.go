@@ -98,8 +98,8 @@ func Run(ctx context.Context, o Options) (*Total, error) {
 }
 
 // seedsPerBatch returns the batch size, given the client's slowdown relative to the core and the number of operations
-// per run. Slow clients and long runs get smaller batches, because an interrupted sweep must wait for its current
-// batches to finish.
+// per run. Slow clients and long runs get smaller batches, because a sweep waits for its current batches when its
+// time is up, and loses them when it is interrupted.
 func seedsPerBatch(slowdown, ops int) uint64 {
 	timesLonger := max(1, ops/usualOps)
 	return uint64(max(1, batchSeeds/slowdown/timesLonger))

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"encoding/gob"
 	"errors"
@@ -29,7 +30,8 @@ var ErrProcess = errors.New("a worker process failed")
 // A process is the parent's handle to a worker process. It starts and restarts the worker as needed.
 type process struct {
 	argv     []string
-	cmd      *exec.Cmd // nil unless the process is running
+	ctx      context.Context // dismisses the worker once it is done
+	cmd      *exec.Cmd       // nil unless the process is running
 	jobs     *gob.Encoder
 	readEnd  *os.File       // read end of the worker's combined stdout and stderr
 	pipe     *receiver      // reads from readEnd
@@ -46,7 +48,7 @@ func newProcess(a *adapter.Adapter) *process {
 	if a.Worker == nil || a.Sandboxed {
 		return nil
 	}
-	return &process{argv: a.Worker}
+	return &process{argv: a.Worker, ctx: cmp.Or(a.Interrupt, context.Background())}
 }
 
 // An outcome describes how a job ended: with a reply, a crash or, for searches only, a lack of memory.
@@ -68,6 +70,9 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 		ready := p.cmd != nil
 		if !ready {
 			if err := p.start(); err != nil {
+				if p.ctx.Err() != nil {
+					return outcome{}, host.Interrupted
+				}
 				return outcome{}, host.Explain(fmt.Errorf("%w: %w", ErrProcess, err))
 			}
 			var first reply // A new process sends a reply once it is ready.
@@ -86,6 +91,8 @@ func (p *process) do(j job, handle func(*message) bool) (outcome, error) {
 		output := string(p.pipe.recent)
 		c := newCrash(state.ExitCode(), output)
 		switch {
+		case p.ctx.Err() != nil:
+			return outcome{}, host.Interrupted
 		case threadRefused.MatchString(output):
 			return outcome{}, fmt.Errorf("%w: a worker process cannot start a thread", host.Threads)
 		case ready && j.Explore != nil && (!state.Exited() || c.isHostOutOfMemory()):
@@ -118,7 +125,7 @@ func (p *process) start() error {
 		return err
 	}
 
-	ctx, dismiss := context.WithCancel(context.Background())
+	ctx, dismiss := context.WithCancel(p.ctx)
 	cmd := exec.CommandContext(ctx, program)
 	cmd.Args = p.argv
 	cmd.Env = append(os.Environ(), workerEnv+"=1", "GOTRACEBACK=single")

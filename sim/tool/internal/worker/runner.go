@@ -128,6 +128,10 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result, err error) 
 			// The panic may have left the simulator in an inconsistent state, so replace it.
 			_ = r.local.Close() // The panic takes precedence over any error from Close.
 			r.local = sim.NewRunner(r.Adapter)
+			if v == host.Interrupted {
+				res, err = sim.Result{}, host.Interrupted
+				return
+			}
 			res = unfinished
 			res.Step, res.Steps, res.At = current.Step, current.Step, current.At
 			SetFailure(&res, sim.InternalError, property.SimulatorPanic, fmt.Sprint(v))
@@ -141,6 +145,9 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result, err error) 
 	}
 	r.local.Watch = r.watch
 	r.local.OnStep = func(step int64, at trace.Time) {
+		if ctx := r.Adapter.Interrupt; ctx != nil && ctx.Err() != nil {
+			panic(host.Interrupted) // The function deferred above returns it.
+		}
 		current = stepStart{step, at}
 		if r.onStep != nil {
 			r.onStep(current)
