@@ -9,6 +9,7 @@
 //	ticketsim check FILE...                           check recorded histories for linearizability
 //	ticketsim live --addr HOST:PORT,...               test a running service
 //	ticketsim list scenarios|faults|rules|scopes      list the names that flags accept
+//	ticketsim help [COMMAND]                          describe a command and its flags
 //
 // Results go to stdout. A sweep's starting seed and build, progress, errors and a line for each new finding go to
 // stderr. If the exit status is nonzero, the last line on stderr explains why.
@@ -57,7 +58,15 @@ type cli struct {
 	Check   checkCmd   `cmd:"" help:"Check recorded histories for linearizability."`
 	Live    liveCmd    `cmd:"" help:"Test a running service."`
 	List    listCmd    `cmd:"" help:"Describe the scenarios, faults, rules or scopes."`
+	Help    helpCmd    `cmd:"" help:"Describe a command and its flags."`
 }
+
+type helpCmd struct {
+	Command []string `arg:"" optional:"" help:"The command to describe."`
+}
+
+// Run implements "ticketsim help".
+func (c *helpCmd) Run(t *tool) error { return t.command(append(c.Command, "--help")) }
 
 // flagGroups are the headings under which --help lists the flags that most users do not need.
 var flagGroups = []kong.Group{

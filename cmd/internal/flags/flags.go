@@ -2,18 +2,25 @@
 package flags
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"reflect"
 
 	"github.com/alecthomas/kong"
 )
 
-// Parse is like [kong.Kong.Parse], but rejects two mistakes that would otherwise go unnoticed:
+// Parse is like [kong.Kong.Parse], but its errors name the --help to consult. It also rejects two mistakes that would
+// otherwise go unnoticed:
 //
 //   - Repeating a flag that takes a single value. To make a flag repeatable, declare it as a slice.
 //   - Passing an empty string, which usually comes from an unset shell variable.
 func Parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 	k, err := parser.Parse(args)
+	if mistake, ok := errors.AsType[*kong.ParseError](err); ok {
+		command := cmp.Or(mistake.Context.Selected(), parser.Model.Node)
+		err = fmt.Errorf("%w (see %s --help)", err, command.FullPath())
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ func (r Range) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 func (r *Range) UnmarshalText(text []byte) error {
 	from, to, ok := parsePair(text, "..")
 	if !ok {
-		return fmt.Errorf("%q is not A..B with 0 <= A <= B < 2^64", text)
+		return fmt.Errorf("%q is not A..B with A <= B; for the first 100 seeds, write 0..100", text)
 	}
 	r.From, r.To = from, to
 	return nil
@@ -56,7 +56,7 @@ func (s Shard) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 func (s *Shard) UnmarshalText(text []byte) error {
 	number, count, ok := parsePair(text, "/")
 	if !ok || number == count || count > shardsMax {
-		return fmt.Errorf("%q is not I/N with 0 <= I < N <= %d", text, shardsMax)
+		return fmt.Errorf("%q is not I/N with I < N <= %d; for the first of four, write 0/4", text, shardsMax)
 	}
 	s.Number, s.Count = number, count
 	return nil
