@@ -17,6 +17,8 @@ import (
 type terminal struct {
 	stderr io.Writer
 	width  func() int // returns the number of columns; nil unless stderr is a terminal with escape codes
+	// inBackground reports whether another job, such as the shell's prompt, has the terminal's last line.
+	inBackground func() bool
 
 	mu    sync.Mutex
 	shown bool // a status line is on the screen
@@ -24,8 +26,8 @@ type terminal struct {
 
 // newTerminal returns a terminal that writes to w, which must wrap os.Stderr.
 func newTerminal(w io.Writer) *terminal {
-	t := &terminal{stderr: w}
 	stderr := int(os.Stderr.Fd())
+	t := &terminal{stderr: w, inBackground: func() bool { return isBackgroundJob(stderr) }}
 	kind := os.Getenv("TERM")
 	if term.IsTerminal(stderr) && kind != "" && kind != "dumb" {
 		t.width = func() int {
@@ -38,12 +40,15 @@ func newTerminal(w io.Writer) *terminal {
 	return t
 }
 
-// status prints a status line. On a terminal it replaces the previous one.
+// status prints a status line. On a terminal it replaces the previous one, and a background job prints nothing.
 func (t *terminal) status(line string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.width == nil {
 		fmt.Fprintln(t.stderr, line)
+		return
+	}
+	if t.inBackground() {
 		return
 	}
 
@@ -72,10 +77,10 @@ func (t *terminal) Write(text []byte) (int, error) { return t.write(t.stderr, te
 func (t *terminal) write(to io.Writer, text []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.shown {
+	if t.shown && !t.inBackground() {
 		fmt.Fprint(t.stderr, "\r\x1b[K")
-		t.shown = false
 	}
+	t.shown = false
 	return to.Write(text)
 }
 

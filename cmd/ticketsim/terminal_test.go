@@ -11,10 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// On a terminal, any output erases the status line. Elsewhere there are no escape codes.
+// In a terminal's foreground, any output erases the status line. Elsewhere there are no escape codes.
 func TestStatusLine(t *testing.T) {
 	var screen strings.Builder
+	inBackground := false
 	term := &terminal{stderr: &screen, width: func() int { return 10 }}
+	term.inBackground = func() bool { return inBackground }
 	stdout := results{terminal: term, stdout: &screen}
 	write := func() {
 		term.status("one")
@@ -24,6 +26,13 @@ func TestStatusLine(t *testing.T) {
 	}
 	write()
 	require.Equal(t, "\rone\x1b[K\rtwo,\x1b[K\r\x1b[Kresult\nerror\n", screen.String())
+
+	term.status("before Ctrl-Z and bg")
+	screen.Reset()
+	inBackground = true
+	write()
+	require.Equal(t, "result\nerror\n", screen.String())
+
 	screen.Reset()
 	term.width = nil
 	write()
