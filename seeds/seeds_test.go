@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 
 func TestCorpus(t *testing.T) {
 	t.Chdir("..")
-	names, err := filepath.Glob("seeds/*.replay")
+	names, err := filepath.Glob("seeds/[^.]*.replay") // not an editor's hidden files
 	require.NoError(t, err)
 	for name := range goals {
 		require.Contains(t, names, filepath.Join("seeds", name), "a goal has lost its file")
@@ -60,7 +60,7 @@ func TestCorpus(t *testing.T) {
 func TestSlowCorpus(t *testing.T) {
 	long.Only(t)
 	t.Chdir("..")
-	names, err := filepath.Glob("seeds/slow/*.replay")
+	names, err := filepath.Glob("seeds/slow/[^.]*.replay")
 	require.NoError(t, err)
 	require.NotEmpty(t, names)
 	for _, name := range names {

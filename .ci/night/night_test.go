@@ -369,6 +369,16 @@ func TestLinkedRegressionsRun(t *testing.T) {
 	requireStatus(t, 1, nightly(repo, "1s", "regressions"), append(env, "REGRESSIONS="+dir)...)
 }
 
+func TestHiddenFilesAreNoRegressions(t *testing.T) {
+	repo, env := stubTool(t, `[ "$1" != run ]`)
+	dir := filepath.Join(t.TempDir(), ".regressions")
+	require.NoError(t, os.Mkdir(dir, 0o777))
+	require.NoError(t, os.Symlink("user@host", filepath.Join(dir, ".#a.replay")))
+	requireStatus(t, 0, nightly(repo, "1s", "regressions"), append(env, "REGRESSIONS="+dir)...)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "a.replay"), nil, 0o666))
+	requireStatus(t, 1, nightly(repo, "1s", "regressions"), append(env, "REGRESSIONS="+dir)...)
+}
+
 func TestSweepDuration(t *testing.T) {
 	repo, env := stubTool(t, "")
 	for duration, half := range map[string]string{

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -44,7 +45,8 @@ func (s *store) replay(ctx context.Context) error {
 	var others []otherFailure
 	s.result.Replayed = nil
 	for _, e := range entries {
-		if filepath.Ext(e.Name()) != replayExt || ctx.Err() != nil {
+		isHidden := strings.HasPrefix(e.Name(), ".") // such as an editor's lock file
+		if isHidden || filepath.Ext(e.Name()) != replayExt || ctx.Err() != nil {
 			continue
 		}
 		f, found, err := s.runFile(e.Name())
