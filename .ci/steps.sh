@@ -97,8 +97,9 @@ check_marks() {
 }
 
 # compile builds $ticketsim. Its flags give every machine the same executable, so that the report can add up shards.
+# It ignores any Go workspace, which may belong to a project around this repository.
 compile() {
-  local build=(env CGO_ENABLED=0 go build -C "$root" -trimpath -o "$work/ticketsim")
+  local build=(env CGO_ENABLED=0 GOWORK=off go build -C "$root" -trimpath -o "$work/ticketsim")
   # Try to embed VCS information so that findings include the commit. Skip this if there is no .git directory, because
   # Go would use an enclosing repository instead. If git fails, for example because another user owns the clone, build
   # without the information.

@@ -219,6 +219,16 @@ func TestCheckoutStaysUntouched(t *testing.T) {
 	require.Contains(t, printed, ", commit "+commit+"-dirty, go1.")
 }
 
+// A workspace around the checkout affects only the user's guest, which may need it.
+func TestWorkspaceAroundTheCheckout(t *testing.T) {
+	repo := newCopy(t)
+	parent := filepath.Dir(repo)
+	require.NoError(t, os.WriteFile(filepath.Join(parent, "go.work"), []byte("go 1.26.0\n"), 0o666))
+	requireStatus(t, 0, nightly(repo, "1s", "sweep"), "GOWORK=")
+	require.Contains(t, requireStatus(t, 2, nightly(repo, "1s", "sweep"), "GOWORK=", "CLIENT=./sim/example"),
+		"ticketsim: --client ./sim/example: ")
+}
+
 // stubTool returns the repository path and an environment in which a shell script stands in for ticketsim.
 func stubTool(t *testing.T, script string) (repo string, env []string) {
 	repo, err := filepath.Abs("../..")
