@@ -58,7 +58,8 @@ type Options struct {
 	// First is the first seed.
 	First uint64
 	// Seeds is the number of seeds to run. The default is 2,000, or 200 for a slow client such as a WebAssembly guest.
-	// Either default takes only seconds. Under go test -short, [Run] uses a tenth of the default.
+	// That takes a few CPU-seconds for the core, and 10 to 20 for the example guest, plus the time to compile it. Under
+	// go test -short, [Run] uses a tenth of the default.
 	Seeds uint64
 
 	began     time.Time // a time before the client was compiled
