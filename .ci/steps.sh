@@ -56,8 +56,9 @@ record() {
   "step_$1" > >(save "$keep/stdout") 2> >(save "$keep/stderr" >&2) || fail 2
   [ -z "$stopped" ] || fail 143
   check_marks "$1"
-  echo "${status:-0}" >"$keep/exit-status" || exit 2
-  echo "-- $1: status ${status:-0}, $((SECONDS - began)) s" >&2
+  local took=$((SECONDS - began))
+  echo "$took" >"$keep/seconds" && echo "${status:-0}" >"$keep/exit-status" || exit 2
+  echo "-- $1: status ${status:-0}, $took s" >&2
 }
 
 # Fails unless every word in JOBS is "success" and another step of this run is present. A workflow sets JOBS to the

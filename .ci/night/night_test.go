@@ -292,6 +292,7 @@ func TestShardPassesOnItsFailure(t *testing.T) {
 	out := t.TempDir()
 	requireStatus(t, 1, nightly(repo, "1s", "sweep"), append(env, "OUT="+out, "NIGHT=1", "JOB_COMPLETION_INDEX=3")...)
 	require.Equal(t, "1\n", stepStatus(t, out, "sweep-3"))
+	require.FileExists(t, filepath.Join(out, "steps/sweep-3/seconds"))
 }
 
 func TestUnwritableResultsFailTheRun(t *testing.T) {

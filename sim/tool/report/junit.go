@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"encoding/xml"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -19,6 +20,7 @@ type junitSuite struct {
 	Failures int         `xml:"failures,attr"`
 	Errors   int         `xml:"errors,attr"`
 	Skipped  int         `xml:"skipped,attr"`
+	Time     junitTime   `xml:"time,attr"`
 	Cases    []junitCase `xml:"testcase"`
 	Output   string      `xml:"system-out,omitempty"`
 }
@@ -27,11 +29,19 @@ type junitSuite struct {
 type junitCase struct {
 	Suite   string        `xml:"classname,attr"`
 	Name    string        `xml:"name,attr"`
+	Time    junitTime     `xml:"time,attr"`
 	Failure *junitProblem `xml:"failure"` // violations by the client
 	Error   *junitProblem `xml:"error"`   // findings with any other verdict
 	Skipped *junitProblem `xml:"skipped"` // why the test case was skipped
 	Output  string        `xml:"system-out,omitempty"`
 }
+
+// A junitTime is a duration in seconds. It is 0 for findings and rules, whose time belongs to the sweep. The attribute
+// is optional, but some viewers show "NaN" without it.
+type junitTime float64
+
+// MarshalText formats t to the millisecond, without an exponent.
+func (t junitTime) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "%.3f", t), nil }
 
 // A junitProblem explains why a test case did not pass. We put the reproduction command, if any, in Message because
 // some JUnit viewers show only that field.
@@ -40,8 +50,8 @@ type junitProblem struct {
 	Text    string `xml:",chardata"`
 }
 
-// WriteJUnit writes the report as JUnit XML. A suite named "sweep" holds the overall verdict and the summary text. The
-// other suites contain a test case for each finding, each CI step and each rule.
+// WriteJUnit writes the report as JUnit XML. A suite named "sweep" holds the overall verdict, the summary text and
+// the total time of all shards. The other suites contain a test case for each finding, each CI step and each rule.
 func (r *Report) WriteJUnit(w io.Writer) error {
 	overall := junitSuite{Name: "sweep"}
 	verdict := overall.testCase("verdict")
@@ -51,7 +61,11 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 	}
 	for _, t := range r.Totals {
 		overall.Output += t.Name + ":\n" + rowsText(totalRows(&t.Total, t.ClientName()))
+		for _, shard := range t.Shards {
+			verdict.Time += junitTime(shard.Elapsed.Seconds())
+		}
 	}
+	overall.Time = verdict.Time
 
 	suites := []junitSuite{overall, findingsSuite(r.Findings)}
 	if len(r.Steps) > 0 {

@@ -27,13 +27,14 @@ const tailBytes = 8 << 10
 
 // A Step is the outcome of one step of a CI job, such as running the model checker or the unit tests. It is stored as a
 // directory containing a [StepFile]. The other files are optional: "night" contains the nightly run ID, "began" the
-// run's start time in RFC 3339 format, and "stdout" and "stderr" the step's output.
+// run's start time in RFC 3339 format, "seconds" the step's duration, and "stdout" and "stderr" the step's output.
 type Step struct {
 	Name   string `json:"name"`             // the name of the directory
 	Status int    `json:"status"`           // the exit status, Unfinished or Skipped
 	Output string `json:"output,omitempty"` // last 8 KiB each of stdout and stderr; empty if Status is 0
 
 	origin
+	seconds int // 0 if unknown
 }
 
 // ReadStep reads the step in dir. It returns an error if a file is unreadable or the [StepFile] is missing.
@@ -41,12 +42,14 @@ func ReadStep(dir string) (Step, error) {
 	s := Step{Name: filepath.Base(dir), origin: origin{dir: dir}}
 	night, nightErr := readOptional(filepath.Join(dir, "night"))
 	began, beganErr := readOptional(filepath.Join(dir, "began"))
+	seconds, secondsErr := readOptional(filepath.Join(dir, "seconds"))
 	text, err := readTail(filepath.Join(dir, StepFile))
-	if err := cmp.Or(err, nightErr, beganErr); err != nil {
+	if err := cmp.Or(err, nightErr, beganErr, secondsErr); err != nil {
 		return s, err
 	}
 	s.night = strings.TrimSpace(night)
-	s.began, _ = time.Parse(time.RFC3339, strings.TrimSpace(began)) // The time never affects a verdict.
+	s.began, _ = time.Parse(time.RFC3339, strings.TrimSpace(began)) // Times never affect a verdict.
+	s.seconds, _ = strconv.Atoi(strings.TrimSpace(seconds))
 
 	if text = strings.TrimSpace(text); text == "skipped" {
 		s.Status = Skipped
@@ -119,7 +122,10 @@ func stepsSuite(steps []Step) junitSuite {
 	suite := junitSuite{Name: "steps"}
 	for _, s := range steps {
 		problem := &junitProblem{Message: s.String(), Text: s.Output}
-		switch c := suite.testCase(s.Name); {
+		c := suite.testCase(s.Name)
+		c.Time += junitTime(s.seconds)
+		suite.Time += junitTime(s.seconds)
+		switch {
 		case s.Status == Skipped:
 			c.Skipped = problem
 			suite.Skipped++
