@@ -33,7 +33,9 @@ type conn struct {
 	received      bool       // at least one byte has arrived
 	handshakeDone bool       // the node has passed a leader check
 	handshakeAt   demux.Time // when handshakeDone was set
+	readAt        demux.Time // when data last arrived
 	hadOverdue    bool       // a reply has been overdue
+	overdueAt     demux.Time // when hadOverdue was set
 	failure       *failure   // why the connection ended or was closed; nil until then
 	ended         bool       // the core has been given InputClosed
 	writing       bool       // a write is in flight

@@ -77,16 +77,28 @@ func (l *loop) logFailure(c *conn, kind failureKey) {
 		return
 	}
 	if c.hadOverdue {
-		// The clock stops at each handshake, because a call may then be queued for a held lock. If replies are overdue
-		// on two connections and none arrives in between, that time was part of the outage after all.
-		now := l.now()
-		o.overdueAt = min(o.overdueAt, now)
-		o.clock.age = max(o.clock.age, time.Duration(now-o.overdueAt))
+		l.countOverdue(c)
 	}
 	o.logged[kind] = true
 	if isRepeat || kind.why != demux.ReasonMoved { // A first redirect usually leads to a working leader.
 		l.warnOfLongOutage()
 	}
+}
+
+// countOverdue adds the time that c has wasted to the outage's clock. c has just ended, after an overdue reply.
+//
+// The clock stops at each handshake, because a call may then be queued for a held lock. If replies are overdue on two
+// connections and none arrives in between, that time was part of the outage after all.
+func (l *loop) countOverdue(c *conn) {
+	o, now := l.outage, l.now()
+	wasStable := time.Duration(c.readAt-c.handshakeAt) >= l.opts.ConnectTimeout
+	wentSilent := c.readAt < c.overdueAt
+	if wasStable && wentSilent {
+		// The node answered heartbeats until the connection died, so this failure is unrelated to any earlier one.
+		o.clock, o.overdueAt = outageClock{}, now
+	}
+	o.overdueAt = min(o.overdueAt, now)
+	o.clock.age = max(o.clock.age, time.Duration(now-o.overdueAt))
 }
 
 // mayBeDown reports whether a connection can end for the given reason because its node is not running.

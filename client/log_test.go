@@ -242,6 +242,20 @@ func TestLongWaitAfterFailoverIsNoWarning(t *testing.T) {
 	})
 }
 
+// A standby waits for a held lock for hours. Now and then its connection dies, and the next one works.
+func TestRareSilencesAreNoWarning(t *testing.T) {
+	withLog(t, func(t *testing.T, l *logged) {
+		_, _, err := l.client.Acquire(background, "key", client.AcquireOptions{Lease: 18 * time.Hour})
+		require.NoError(t, err)
+		for range 10 {
+			time.AfterFunc(30*time.Minute, func() { l.ignoresChecks.Store(true) })
+			require.ErrorIs(t, l.doWithin(time.Hour, time.Hour), client.ErrIndeterminate)
+			l.ignoresChecks.Store(false)
+		}
+		require.NotContains(t, l.take(), "WARN")
+	})
+}
+
 func TestNewLeaderIsNoWarning(t *testing.T) {
 	for name, change := range map[string]func(l *logged){
 		"at once": func(l *logged) { l.SetLeader(2) },
