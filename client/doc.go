@@ -62,8 +62,9 @@
 //     leases.
 //   - Bound the wait with AcquireOptions.Wait or a context deadline instead of cancelling. To cancel an acquire that
 //     was already sent, the protocol requires the client to close the connection. Every other in-flight acquire then
-//     fails with ErrIndeterminate, and a lock that was just granted to any of them stays held for its whole lease.
-//     Also, if every call is cancelled before its reply is overdue, the client never detects a broken node.
+//     fails with ErrIndeterminate, and a lock that was just granted to the cancelled call or to one of the others stays
+//     held for its whole lease. Also, if every call is cancelled before its reply is overdue, the client never detects
+//     a broken node.
 //
 // # Stopping at a signal
 //
