@@ -387,7 +387,9 @@ func TestHiddenFilesAreNoRegressions(t *testing.T) {
 	require.NoError(t, os.Symlink("user@host", filepath.Join(dir, ".#a.replay")))
 	requireStatus(t, 0, nightly(repo, "1s", "regressions"), append(env, "REGRESSIONS="+dir)...)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "a.replay"), nil, 0o666))
-	requireStatus(t, 1, nightly(repo, "1s", "regressions"), append(env, "REGRESSIONS="+dir)...)
+	for _, name := range []string{".", "a.replay", ".#a.replay"} { // The directory, a single file and a broken link.
+		requireStatus(t, 1, nightly(repo, "1s", "regressions"), append(env, "REGRESSIONS="+filepath.Join(dir, name))...)
+	}
 }
 
 func TestSweepDuration(t *testing.T) {
