@@ -1,6 +1,7 @@
 package adapter
 
 import (
+	"context"
 	"strconv"
 
 	"ticketing/model/trace"
@@ -49,6 +50,12 @@ type StackDumper interface {
 	// Stacks returns the goroutines' stack traces as printable lines, or nil if the client crashed. It is called only
 	// after a run fails or ends, so it may change the client's state, as long as it does so deterministically.
 	Stacks() []string
+}
+
+// An Interrupter is a Client whose Start or Step can take seconds.
+type Interrupter interface {
+	// SetInterrupt makes Start and Step return host.Interrupted once ctx is done. It is called before the first Start.
+	SetInterrupt(ctx context.Context)
 }
 
 // An Inspector is a Client that can list its orphaned grants for display in a trace.

@@ -14,11 +14,13 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/process/internal/child"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/session"
 )
 
 var findPython = sync.OnceValues(exec.Command("python3", "-c", "import sys; print(sys.executable)").Output)
@@ -184,4 +186,24 @@ func TestHalfCloseIsExplained(t *testing.T) {
 	result := firstFailure(t, "half-closes", config)
 	require.Contains(t, result.Evidence,
 		"client 0 half-closes connection 1, which counts as a close (see Limits in sim/drivers/README.md)")
+}
+
+// If the step were allowed to finish, the run would end as a hang after seconds of CPU time.
+func TestInterruptionEndsAStep(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	driver, err := process.Open(ctx, "echo ready wire=0.3; read new; read acquire; while :; do :; done")
+	if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+	s := session.New(session.Interruptible(ctx, driver))
+	defer s.Close()
+
+	_, err = s.Run(1, sim.Config{Event: func(e *trace.Event) {
+		if e.Kind == trace.AcquireCalled {
+			interrupt()
+		}
+	}})
+	require.ErrorIs(t, err, host.Interrupted)
 }

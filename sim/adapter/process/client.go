@@ -2,6 +2,7 @@ package process
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"time"
 
@@ -26,11 +27,16 @@ type client struct {
 	calls  calls
 	log    driverLog
 
+	interrupt context.Context // may be nil
+
 	origin   trace.Time // time on the client's clock when the child's clock was 0
 	started  trace.Time // time on the client's clock at Start
 	starting bool       // the effects of Start have not been returned yet
 	effects  []adapter.Effect
 }
+
+// SetInterrupt implements [adapter.Interrupter].
+func (c *client) SetInterrupt(ctx context.Context) { c.interrupt = ctx }
 
 // Start implements [adapter.Client].
 func (c *client) Start(now trace.Time, s *adapter.Setup) error {
@@ -51,12 +57,12 @@ func (c *client) Start(now trace.Time, s *adapter.Setup) error {
 // launch replaces the child with a new process and returns its "ready" line. The client's clock does not advance.
 func (c *client) launch(now trace.Time, s *adapter.Setup) (ready string, err error) {
 	c.Close()
-	*c = client{driver: c.driver, calls: newCalls(), origin: now, started: now}
+	*c = client{driver: c.driver, interrupt: c.interrupt, calls: newCalls(), origin: now, started: now}
 
 	var out child.Output
 	c.child, out, err = child.Start(child.Config{
 		Library: c.driver.library, Argv: []string{"/bin/sh", "-c", c.driver.command},
-		Seed: s.Seed, Source: s.Source, Reserve: s.Reserve, Used: c.driver.used,
+		Seed: s.Seed, Source: s.Source, Reserve: s.Reserve, Used: c.driver.used, Interrupt: c.interrupt,
 	})
 	for ticks := 0; err == nil; ticks++ {
 		c.effects = append(c.effects, out.Effects...)

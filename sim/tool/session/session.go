@@ -62,11 +62,19 @@ func Isolate(a *adapter.Adapter, args ...string) *adapter.Adapter {
 }
 
 // Interruptible returns a copy of the adapter whose runs are abandoned once ctx is done, and return an error that wraps
-// host.Interrupted. A run in a worker process ends immediately, and any other run at its next step. If a is nil, the
-// copy runs this module's client core.
+// host.Interrupted. A run of a driver or in a worker process ends immediately, and any other run at its next step. If a
+// is nil, the copy runs this module's client core.
 func Interruptible(ctx context.Context, a *adapter.Adapter) *adapter.Adapter {
-	interruptible := *cmp.Or(a, core.Default)
+	a = cmp.Or(a, core.Default)
+	interruptible := *a
 	interruptible.Interrupt = ctx
+	interruptible.New = func() adapter.Client {
+		client := a.New()
+		if slow, ok := client.(adapter.Interrupter); ok {
+			slow.SetInterrupt(ctx)
+		}
+		return client
+	}
 	return &interruptible
 }
 

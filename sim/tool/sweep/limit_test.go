@@ -136,20 +136,18 @@ func withHook(a *adapter.Adapter, onStart func()) *adapter.Adapter {
 // error nor a finding. Once the sweep is continued, it leaves the same files as if nothing had happened.
 func TestInterruptionAbandonsAnyRun(t *testing.T) {
 	buggy, first := buggyCore(t)
-	starts, interruptAt := 0, 0
-	var interrupt func()
-	a := withHook(buggy, func() {
-		if starts++; starts == interruptAt {
-			interrupt()
-		}
-	})
-	twice := func() map[string]string {
+	var starts atomic.Int64
+	twice := func(interruptAt int64) map[string]string {
 		dir := t.TempDir()
-		starts = 0
+		starts.Store(0)
 		for finished := 0; finished < 2; { // The second sweep replays the findings of the first.
-			var ctx context.Context
-			ctx, interrupt = context.WithCancel(t.Context())
-			r, err := planOf(dir, first, a).Run(ctx)
+			ctx, interrupt := context.WithCancel(t.Context())
+			defer interrupt()
+			r, err := planOf(dir, first, withHook(buggy, func() {
+				if starts.Add(1) == interruptAt {
+					interrupt()
+				}
+			})).Run(ctx)
 			require.NoError(t, err)
 			for _, f := range sweep.Findings(r) {
 				require.Equal(t, sim.Violation, f.Example.Verdict, f.ID)
@@ -163,15 +161,14 @@ func TestInterruptionAbandonsAnyRun(t *testing.T) {
 				continue
 			}
 			require.Nil(t, r.Verdict)
-			require.Equal(t, interruptAt, starts)
+			require.Equal(t, interruptAt, starts.Load())
 		}
 		return replayFiles(t, dir)
 	}
 
-	want := twice()
-	for n := range starts {
-		interruptAt = n + 1
-		require.Equal(t, want, twice(), "start %d", interruptAt)
+	want := twice(0)
+	for n := range starts.Load() {
+		require.Equal(t, want, twice(n+1), "start %d", n+1)
 	}
 }
 

@@ -2,6 +2,7 @@ package child
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -36,13 +37,14 @@ type link struct {
 	stop     func()                // kills the process group; nil if the group is not running
 	ends     [channels]unix.PollFd // our end of each channel; -1 if closed
 	console  *console
+	ctx      context.Context // see Config.Interrupt
 	watchdog watchdog
 	buffer   [headerSize + dataMax]byte
 	packet   [headerSize + dataMax]byte // the latest message in either direction
 }
 
 func openLink(config *Config, console *console) (*link, error) {
-	l := &link{console: console}
+	l := &link{console: console, ctx: cmp.Or(config.Interrupt, context.Background())}
 	for i := range l.ends {
 		l.ends[i] = unix.PollFd{Fd: -1, Events: unix.POLLIN}
 	}
@@ -154,7 +156,7 @@ func (l *link) writeStdin(text string) error {
 // receive returns the next message, which is valid until the next send or receive. On return, the console contains
 // everything the process printed before sending the message.
 func (l *link) receive() (message, error) {
-	for {
+	for l.ctx.Err() == nil {
 		// Poll checks the control channel first, so if it sees a message, it also sees any output that preceded it.
 		_, err := unix.Poll(l.ends[:stdin], int(watchInterval.Milliseconds()))
 		if err == unix.EINTR {
@@ -187,6 +189,7 @@ func (l *link) receive() (message, error) {
 			return message{}, err
 		}
 	}
+	return message{}, host.Interrupted
 }
 
 // faultSignals lists the signals that indicate a crash. Any other signal comes from kill or from a resource limit.

@@ -2,6 +2,7 @@ package child
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"math"
 	"time"
@@ -36,6 +37,8 @@ type Config struct {
 	// Used, if not nil, is called whenever the program opens a file for reading or calls stat on it. The path is passed
 	// exactly as the program gave it. Directories are reported only for Java, which searches them for classes.
 	Used func(path string)
+	// Interrupt, if not nil, ends the current step with [host.Interrupted] once it is done.
+	Interrupt context.Context
 
 	cpuMax time.Duration // replaces stepCPUMax in tests
 }
