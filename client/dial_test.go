@@ -26,6 +26,7 @@ type fakeNetwork struct {
 	server *clienttest.Server
 	lookup time.Duration // how long a lookup takes
 	hosts  []host
+	stray  func(addr string) // if not nil, is called for each dial to any other address
 }
 
 // A host answers an attempt to connect to it.
@@ -72,6 +73,9 @@ func (n *fakeNetwork) DialContext(ctx context.Context, _, addr string) (net.Conn
 		return nil, err
 	}
 	if i >= len(n.hosts) || n.hosts[i] == nil {
+		if n.stray != nil {
+			n.stray(addr)
+		}
 		return refuses(ctx, n.server)
 	}
 	return n.hosts[i](ctx, n.server)
@@ -235,7 +239,7 @@ func TestEachNewDialFailureIsLogged(t *testing.T) {
 }
 
 // A node comes back under the same name with another address, as a pod does. The old address may even belong to another
-// service by then, so the client must not wait for it to fail.
+// service by then, so the client must not dial it, even if the new one is slow.
 func TestNameMovesToAnotherAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := clienttest.New(clienttest.Options{})
@@ -245,8 +249,13 @@ func TestNameMovesToAnotherAddress(t *testing.T) {
 		o.SetNetwork(changingNetwork{&current})
 		c := start(t, o)
 
-		for move, hosts := range [][]host{{healthy}, {nil, healthy}, {nil, nil, healthy}} {
-			current.Store(&fakeNetwork{server: s, hosts: hosts})
+		slow := func(ctx context.Context, s *clienttest.Server) (net.Conn, error) {
+			time.Sleep(defaults.DialTimeout / 2)
+			return healthy(ctx, s)
+		}
+		stray := func(addr string) { t.Errorf("the client dialed %s, which the name no longer has", addr) }
+		for move, hosts := range [][]host{{healthy}, {nil, healthy}, {nil, nil, slow}} {
+			current.Store(&fakeNetwork{server: s, hosts: hosts, stray: stray})
 			acquire(t, c, fmt.Sprint("key", move))
 			require.EqualValues(t, move+1, c.Stats().Dials)
 			s.Network.Reset()
