@@ -15,7 +15,7 @@ func (p *process) drawDurations(wait, lease time.Duration) client.AcquireOptions
 	if wait == time.Second && p.oneIn("zero-wait", 4) { // A wait of 0 also queues for one second.
 		wait = 0
 	}
-	wait, lease = p.env.Shorten(wait, lease, time.Nanosecond)
+	wait, lease = p.env.Shorten(wait, lease)
 	return client.AcquireOptions{Wait: wait, Lease: lease}
 }
 

@@ -28,7 +28,7 @@ func Example() {
 	guest.Main(traits, func(env *guest.Env) (*guest.Client, error) {
 		c, err := client.New(client.Options{Addrs: env.Addrs, Secret: env.Secret, Dial: env.Dial})
 		acquire := func(ctx context.Context, key string, wait, lease time.Duration) (guest.Grant, trace.Outcome) {
-			wait, lease = env.Shorten(wait, lease, time.Millisecond)
+			wait, lease = env.Shorten(wait, lease)
 			g, ok, err := c.Acquire(ctx, key, client.AcquireOptions{Wait: wait, Lease: lease})
 			if !ok {
 				return guest.Grant{}, failed(err)
