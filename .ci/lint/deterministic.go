@@ -29,6 +29,7 @@ const (
 
 // exceptions maps a package to the forbidden imports it may use because they do not affect its results.
 var exceptions = map[string]patterns{
+	"sim/adapter":        "context",       // only passes on the context that abandons a run, which then has no result
 	"sim/internal/stack": "runtime/debug", // reads the stack of a panic
 }
 
