@@ -16,6 +16,9 @@ func (p *process) drawDurations(wait, lease time.Duration) client.AcquireOptions
 		wait = 0
 	}
 	wait, lease = p.env.Shorten(wait, lease)
+	if lease > time.Second && lease%time.Second == time.Millisecond {
+		lease -= time.Millisecond - time.Nanosecond // Our client promises to round up even a fraction of a millisecond.
+	}
 	return client.AcquireOptions{Wait: wait, Lease: lease}
 }
 
