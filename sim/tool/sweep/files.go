@@ -167,7 +167,6 @@ func (s *store) saveFindings() error {
 			continue
 		}
 		if err := s.saveExample(&findings[i]); err != nil {
-			s.link(&findings[i]) // The finding's command must not name a file that was not written.
 			return limitInSeeds(err, f.seeds())
 		}
 	}
