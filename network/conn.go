@@ -10,7 +10,7 @@ type conn struct {
 	host       [2]Host
 	phase      [2]phase
 	dialResult dialResult
-	reset      bool    `state:"unused: the core does not distinguish a reset from the end of the stream"`
+	reset      bool    `state:"unexplored: the core does not distinguish a reset from the end of the stream"`
 	pipe       [2]pipe // pipe[s] carries what side s writes
 	write      write
 }
@@ -42,9 +42,9 @@ type write struct {
 	n       int    // bytes accepted
 	held    []byte // bytes not yet accepted
 
-	reserved bool `state:"unused: Reserve"` // Reserve has drawn the faults for the current or next write
-	promised int  `state:"unused: Reserve"` // total bytes reserved
-	short    bool `state:"unused: Reserve"` // Reserve returned fewer bytes than requested
+	reserved bool `state:"unexplored: Reserve"` // Reserve has drawn the faults for the current or next write
+	promised int  `state:"unexplored: Reserve"` // total bytes reserved
+	short    bool `state:"unexplored: Reserve"` // Reserve returned fewer bytes than requested
 }
 
 func (k *conn) free() bool { return k.phase == [2]phase{} }

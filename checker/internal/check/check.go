@@ -28,7 +28,7 @@ type Collector struct {
 	Failures []*trace.Failure `state:"report"` // shared between copies, so never modified in place
 	Score    Score            `state:"report" only:"Exercised Unobservable Evaluations"`
 
-	ServerAtFault bool `state:"unused: checker self-test"` // the server broke an assumption, on purpose or not
+	ServerAtFault bool `state:"unexplored: checker self-test"` // the server broke an assumption, on purpose or not
 }
 
 // A View is the input to a check: the current event and the facts about the client just before that event.

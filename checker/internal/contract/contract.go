@@ -51,9 +51,9 @@ type Checks struct {
 	racedGrant  racedGrant
 	hint        hint
 	pause       pause
-	pace        pace       `state:"unused: hundreds of dials"`
-	search      search     `state:"unused: healthy periods"`
-	inactivity  inactivity `state:"unused: calls long after the latest dial"`
+	pace        pace       `state:"unexplored: hundreds of dials"`
+	search      search     `state:"unexplored: healthy periods"`
+	inactivity  inactivity `state:"unexplored: calls long after the latest dial"`
 	delay       delay
 }
 

@@ -149,7 +149,7 @@ type returnedAcquire struct {
 
 	// leftAt is when a cancelled call last returned without a claim. Its request may be in the buffer of a connection
 	// that was dialed by then, but must not move to a later one.
-	leftAt facts.Moment `state:"unused: guests"`
+	leftAt facts.Moment `state:"unexplored: guests"`
 }
 
 type withdrawal struct {

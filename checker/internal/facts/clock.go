@@ -13,11 +13,11 @@ const (
 // the distant past, so unset values need no special handling.
 type Moment struct {
 	Step      int64      `state:"neutral: an order that matters after the step is encoded"`
-	Reading   trace.Time `state:"unused: delays of a client"`
+	Reading   trace.Time `state:"unexplored: delays of a client"`
 	Running   trace.Time
-	Unblocked trace.Time `state:"unused: slack"`
+	Unblocked trace.Time `state:"unexplored: slack"`
 
-	closing trace.Time `state:"unused: guests"` // see Clock.closing
+	closing trace.Time `state:"unexplored: guests"` // see Clock.closing
 }
 
 // Never is a moment later than the end of any run.
@@ -52,23 +52,23 @@ func (m Moment) Add(span trace.Time) Moment {
 // client can do nothing else while either blocks.
 type Clock struct {
 	Step    int64      `state:"neutral: only its order matters"` // the number of the client's current step
-	Reading trace.Time `state:"unused: delays of a client"`      // the time on the client's clock
+	Reading trace.Time `state:"unexplored: delays of a client"`  // the time on the client's clock
 	Highest trace.Time // the highest reading that the client has seen, which it may use to keep its clock monotonic
 	Running trace.Time
 
 	offset trace.Time `state:"report"` // the reading minus the simulator's time, at the latest event
 	skewed bool       `state:"report"` // the offset has changed, so durations on this clock can differ from the trace's
 
-	unblocked trace.Time `state:"unused: slack"`
-	closing   trace.Time `state:"unused: guests"` // the total running time during which a connection's Close blocked
+	unblocked trace.Time `state:"unexplored: slack"`
+	closing   trace.Time `state:"unexplored: guests"` // the total running time during which a connection's Close blocked
 	slack     trace.Time
 	wake      trace.Time // the reading at which the client asked to be woken
 	resumes   trace.Time // the reading at which a preempted client thread resumes
 
-	delay     trace.Time `state:"unused: slack"` // total of recent delays; a gap longer than the slack resets it
-	delayedAt trace.Time `state:"unused: slack"` // the running time of the latest delay
-	blocked   trace.Time `state:"unused: slack"` // length of the latest continuous period with a write pending
-	blockedAt trace.Time `state:"unused: slack"` // the unblocked time at which writes last blocked
+	delay     trace.Time `state:"unexplored: slack"` // total of recent delays; a gap longer than the slack resets it
+	delayedAt trace.Time `state:"unexplored: slack"` // the running time of the latest delay
+	blocked   trace.Time `state:"unexplored: slack"` // length of the latest continuous period with a write pending
+	blockedAt trace.Time `state:"unexplored: slack"` // the unblocked time at which writes last blocked
 }
 
 // newClock returns a clock that starts long after the zero Moment.

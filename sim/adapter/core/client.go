@@ -27,7 +27,7 @@ type Client struct {
 // run is the part of a Client that Start resets and CopyFrom assigns.
 type run struct {
 	setup adapter.Setup `state:"config"`
-	steps int           `state:"unused: leak checks at intervals"`
+	steps int           `state:"unexplored: leak checks at intervals"`
 }
 
 // Start implements [adapter.Client].

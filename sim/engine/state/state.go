@@ -21,7 +21,7 @@
 //   - report: holds a result or is used only to describe the run
 //   - derived: computed from the encoded state named in the tag
 //   - neutral: cannot affect a verdict, for the reason given in the tag
-//   - unused: belongs to the feature named in the tag, which model checking does not use
+//   - unexplored: matters only in a situation that no scope of the model checker reaches, as the tag explains
 //
 // An exemption covers all subfields unless a second tag, such as only:"start end", restricts it. The test rejects
 // unnecessary exemptions but cannot verify that the stated reason is true.

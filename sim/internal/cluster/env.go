@@ -31,7 +31,7 @@ type env struct {
 	incarnations [trace.MaxClients]uint8 // how many times each client has restarted
 	owners       ownerTable              `state:"derived: the clients"`
 	dialect      *dialect                `state:"config"`
-	requests     []numberedRequest       `state:"unused: wire 0.4"`
+	requests     []numberedRequest       `state:"unexplored: wire 0.4"`
 	log          log
 	clientLogs   clientLogs                      `state:"own"`
 	inClient     bool                            `state:"scratch"` // client code is running

@@ -45,10 +45,10 @@ type workload struct {
 	retired   []tag                 // tags of recently returned acquires whose requests may still be written
 
 	// nextArrival holds the start of each client's first interval that no caller has taken; see scheduleRound.
-	nextArrival [trace.MaxClients]clock.Time `state:"unused: no scope is open-loop"`
+	nextArrival [trace.MaxClients]clock.Time `state:"unexplored: no scope is open-loop"`
 
-	idle     idleState `state:"unused: only guests have idle periods"`
-	recovery recovery  `state:"unused: no scope has a recovery phase"`
+	idle     idleState `state:"unexplored: only guests have idle periods"`
+	recovery recovery  `state:"unexplored: no scope has a recovery phase"`
 }
 
 // A caller simulates application code that uses a client. In each round it waits for a while, acquires a lock, holds
@@ -65,25 +65,25 @@ type caller struct {
 	token      uint64 // token of the latest grant
 
 	client int        `state:"config"`
-	index  int        `state:"config"`       // index among the client's callers
-	lease  uint32     `state:"unused: tags"` // lease of the latest acquire in milliseconds, rounded up to whole seconds
-	until  clock.Time `state:"report"`       // end of the lease on the client's clock; used only by hitGrantProbes
+	index  int        `state:"config"`           // index among the client's callers
+	lease  uint32     `state:"unexplored: tags"` // lease of the latest acquire in milliseconds, rounded up to whole seconds
+	until  clock.Time `state:"report"`           // end of the lease on the client's clock; used only by hitGrantProbes
 
-	keeps   bool `state:"unused: no scope has a recovery phase"` // the grant is kept for the recovery phase to release
-	written bool `state:"unused: tags"`                          // the latest acquire's request has been written
+	keeps   bool `state:"unexplored: no scope has a recovery phase"` // the grant is kept for the recovery phase to release
+	written bool `state:"unexplored: tags"`                          // the latest acquire's request has been written
 
 	// promised is true if the caller promised to release the grant of its latest acquire.
 	promised bool
 
-	invalid  bool     `state:"unused: the core gets no bad arguments"` // the latest acquire has a bad argument
-	badLease uint32   `state:"unused: the core gets no bad arguments"` // the latest acquire's lease, if too long
-	attempts attempts `state:"unused: only guests retry"`              // of the latest acquire
+	invalid  bool     `state:"unexplored: the core gets no bad arguments"` // the latest acquire has a bad argument
+	badLease uint32   `state:"unexplored: the core gets no bad arguments"` // the latest acquire's lease, if too long
+	attempts attempts `state:"unexplored: only guests retry"`              // of the latest acquire
 
 	// badWaitEnds is when the latest acquire's wait ends, if that wait is too long and the caller cannot cancel.
-	badWaitEnds clock.Time `state:"unused: the core gets no bad arguments"`
+	badWaitEnds clock.Time `state:"unexplored: the core gets no bad arguments"`
 
 	// cancelledBy is the fault that scheduled the pending acquire's cancellation. The zero value means fault.Cancel.
-	cancelledBy fault.Fault `state:"unused: preemption"`
+	cancelledBy fault.Fault `state:"unexplored: preemption"`
 
 	// returned is a bitmask of the calls in the latest round that have returned. It uses the same bits as open.
 	returned uint8

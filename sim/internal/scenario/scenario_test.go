@@ -138,7 +138,7 @@ func TestScopesAreBoundedAndSymmetric(t *testing.T) {
 		}
 		require.Zero(t, p.ClientPPM, s.Name)
 
-		// Fingerprints omit the state that these features keep; see the fields tagged state:"unused".
+		// Fingerprints omit the state that these features keep; see the fields tagged state:"unexplored".
 		require.Zero(t, p.TimerLag+p.Traits.Slack+p.Nemesis.Burst.Max+p.Workload.ArrivalGap, s.Name)
 		require.Zero(t, p.Rates[fault.PauseClient]|p.Rates[fault.ClockJump]|p.Rates[fault.SlowNode], s.Name)
 		require.False(t, p.Recovery || p.Workload.Tags || p.Server.Wire04, s.Name)

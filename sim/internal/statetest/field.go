@@ -31,13 +31,13 @@ type mark struct {
 type requirement struct{ copied, unshared, detail bool }
 
 var requirements = map[string]requirement{
-	"own":     {},
-	"scratch": {},
-	"config":  {copied: true},
-	"report":  {copied: true},
-	"derived": {copied: true, unshared: true, detail: true},
-	"unused":  {copied: true, unshared: true, detail: true},
-	"neutral": {copied: true, unshared: true, detail: true},
+	"own":        {},
+	"scratch":    {},
+	"config":     {copied: true},
+	"report":     {copied: true},
+	"derived":    {copied: true, unshared: true, detail: true},
+	"unexplored": {copied: true, unshared: true, detail: true},
+	"neutral":    {copied: true, unshared: true, detail: true},
 }
 
 // element returns f.parts[i], appending a new part if i == len(f.parts).

@@ -19,7 +19,7 @@ type flawed struct {
 
 	marked int   `state:"report"`
 	stale  int   `state:"derived: good"`
-	vague  int   `state:"unused"`
+	vague  int   `state:"unexplored"`
 	mine   int   `state:"own"`
 	buffer point `state:"scratch"`
 	part   point `state:"report" only:"y"`
@@ -49,7 +49,7 @@ func TestProblems(t *testing.T) {
 		"flawed.unencoded never changes the encoding",
 		"flawed.unreached is not reached by any sample",
 		"statetest.flawed.stale has a stale mark: it is copied and encoded",
-		`statetest.flawed.vague has the mark "unused", which is unknown or lacks details`,
+		`statetest.flawed.vague has the mark "unexplored", which is unknown or lacks details`,
 	}, audit.Problems())
 }
 
