@@ -115,15 +115,19 @@ func (l *logged) requireRecovery(t *testing.T, log string, node int) {
 func TestOutageWarnsOnce(t *testing.T) {
 	stall := func(stage clienttest.Stall) func(*logged, bool) {
 		return func(l *logged, on bool) {
-			if l.SetStall(0, clienttest.NoStall); on {
+			if on {
 				l.SetStall(0, stage)
+			} else {
+				l.SetStall(0, clienttest.NoStall)
 			}
 		}
 	}
 	outages := map[string]func(l *logged, on bool){
 		"no leader": func(l *logged, on bool) {
-			if l.SetLeader(0); on {
+			if on {
 				l.SetLeader(-1)
+			} else {
+				l.SetLeader(0)
 			}
 		},
 		"the leader is down": func(l *logged, on bool) {

@@ -42,9 +42,10 @@ type write struct {
 	n       int    // bytes accepted
 	held    []byte // bytes not yet accepted
 
-	reserved bool `state:"unexplored: Reserve"` // Reserve has drawn the faults for the current or next write
-	promised int  `state:"unexplored: Reserve"` // total bytes reserved
-	short    bool `state:"unexplored: Reserve"` // Reserve returned fewer bytes than requested
+	// reserved is true if Reserve has drawn the faults for the current or next write.
+	reserved bool `state:"unexplored: only drivers call Reserve"`
+	promised int  `state:"unexplored: only drivers call Reserve"` // total bytes reserved
+	short    bool `state:"unexplored: only drivers call Reserve"` // Reserve returned fewer bytes than requested
 }
 
 func (k *conn) free() bool { return k.phase == [2]phase{} }

@@ -28,7 +28,8 @@ type Collector struct {
 	Failures []*trace.Failure `state:"report"` // shared between copies, so never modified in place
 	Score    Score            `state:"report" only:"Exercised Unobservable Evaluations"`
 
-	ServerAtFault bool `state:"unexplored: checker self-test"` // the server broke an assumption, on purpose or not
+	// ServerAtFault is true if the server broke an assumption, on purpose or not.
+	ServerAtFault bool `state:"unexplored: no scope has a faulty server"`
 }
 
 // A View is the input to a check: the current event and the facts about the client just before that event.

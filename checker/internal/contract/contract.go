@@ -34,6 +34,8 @@
 //
 // Package facts defines the terms used here and records the state that checks share. A check with private state is
 // responsible for copying and encoding it.
+//
+// The trace examples in checker/invariant/testdata test this package.
 package contract
 
 import (
@@ -51,9 +53,9 @@ type Checks struct {
 	racedGrant  racedGrant
 	hint        hint
 	pause       pause
-	pace        pace       `state:"unexplored: hundreds of dials"`
-	search      search     `state:"unexplored: healthy periods"`
-	inactivity  inactivity `state:"unexplored: calls long after the latest dial"`
+	pace        pace       `state:"unexplored: no scope dials often enough to reach the limit"`
+	search      search     `state:"unexplored: every scope is one endless fault burst"`
+	inactivity  inactivity `state:"unexplored: no scope is idle long enough to reach the limit"`
 	delay       delay
 }
 

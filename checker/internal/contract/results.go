@@ -99,7 +99,8 @@ func failMismatch(v *check.View, others rule.Set) {
 	case call.Stage == facts.Answered:
 		v.FailAll(facts.MostSpecific(call.ReplyRules), others|call.ReplyRules, call.Reply,
 			"this result contradicts %v", call.Reply)
-	case v.MayHaveUnparsedReply(call): // The result may be correct, so do not blame the "match" rule.
+	case v.MayHaveUnparsedReply(call):
+		// The result may come from a matching reply that the trace omits, so do not blame the "match" rule.
 		v.FailAll(rule.Fatal, doubtRules(call), conn.BadFrame,
 			mustIgnore, conn.BadFrame, elsewhere)
 	case conn != nil && !conn.Down && conn.SawFatal() && conn.FatalRule != rule.Unmatched:

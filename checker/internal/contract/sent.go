@@ -96,7 +96,7 @@ func checkMaybeSent(v *check.View) {
 		return
 	}
 	if call.Release && call.Cancelled {
-		return // The client may finish the release in the background.
+		return // A cancelled release may still be sent in the background, so Indeterminate is accurate.
 	}
 	// A client that works asynchronously may hand a request to an internal thread or buffer and be unable to take it
 	// back. Such a client may report Indeterminate whenever a connection was available, even if the trace shows no
@@ -149,7 +149,7 @@ type returnedAcquire struct {
 
 	// leftAt is when a cancelled call last returned without a claim. Its request may be in the buffer of a connection
 	// that was dialed by then, but must not move to a later one.
-	leftAt facts.Moment `state:"unexplored: guests"`
+	leftAt facts.Moment `state:"unexplored: no scope's client has slack"`
 }
 
 type withdrawal struct {

@@ -13,11 +13,11 @@ const (
 // the distant past, so unset values need no special handling.
 type Moment struct {
 	Step      int64      `state:"neutral: an order that matters after the step is encoded"`
-	Reading   trace.Time `state:"unexplored: delays of a client"`
+	Reading   trace.Time `state:"unexplored: no scope delays a client or shifts its clock"`
 	Running   trace.Time
-	Unblocked trace.Time `state:"unexplored: slack"`
+	Unblocked trace.Time `state:"unexplored: no scope's client has slack"`
 
-	closing trace.Time `state:"unexplored: guests"` // see Clock.closing
+	closing trace.Time `state:"unexplored: no scope runs a guest"` // see Clock.closing
 }
 
 // Never is a moment later than the end of any run.
@@ -51,24 +51,31 @@ func (m Moment) Add(span trace.Time) Moment {
 // It is like running time, but also stops while a write or a connection's Close is pending, because a single-threaded
 // client can do nothing else while either blocks.
 type Clock struct {
-	Step    int64      `state:"neutral: only its order matters"` // the number of the client's current step
-	Reading trace.Time `state:"unexplored: delays of a client"`  // the time on the client's clock
+	Step int64 `state:"neutral: only its order matters"` // the number of the client's current step
+
+	// Reading is the time on the client's clock.
+	Reading trace.Time `state:"unexplored: no scope delays a client or shifts its clock"`
 	Highest trace.Time // the highest reading that the client has seen, which it may use to keep its clock monotonic
 	Running trace.Time
 
 	offset trace.Time `state:"report"` // the reading minus the simulator's time, at the latest event
 	skewed bool       `state:"report"` // the offset has changed, so durations on this clock can differ from the trace's
 
-	unblocked trace.Time `state:"unexplored: slack"`
-	closing   trace.Time `state:"unexplored: guests"` // the total running time during which a connection's Close blocked
+	unblocked trace.Time `state:"unexplored: no scope's client has slack"`
 	slack     trace.Time
 	wake      trace.Time // the reading at which the client asked to be woken
 	resumes   trace.Time // the reading at which a preempted client thread resumes
 
-	delay     trace.Time `state:"unexplored: slack"` // total of recent delays; a gap longer than the slack resets it
-	delayedAt trace.Time `state:"unexplored: slack"` // the running time of the latest delay
-	blocked   trace.Time `state:"unexplored: slack"` // length of the latest continuous period with a write pending
-	blockedAt trace.Time `state:"unexplored: slack"` // the unblocked time at which writes last blocked
+	// closing is the total running time during which a connection's Close blocked.
+	closing trace.Time `state:"unexplored: no scope runs a guest"`
+
+	// delay is the total of the client's recent delays, and delayedAt is the running time of the latest one. A gap
+	// longer than the slack resets the total.
+	delay, delayedAt trace.Time `state:"unexplored: no scope delays a client or shifts its clock"`
+
+	// blocked is the length of the latest continuous period with a write or a connection's Close pending, and blockedAt
+	// is the unblocked time during that period.
+	blocked, blockedAt trace.Time `state:"unexplored: no scope's client has slack"`
 }
 
 // newClock returns a clock that starts long after the zero Moment.
@@ -106,12 +113,12 @@ func (c *Client) advance(reading trace.Time) (slept trace.Time) {
 	}
 	slept = c.sleptUntil(reading)
 	if c.HasSlack() && c.IsBlocked() {
-		c.recordHeldUp(slept)
+		c.recordTransportWaits(slept)
 	}
 	wasClosing := c.IsClosing()
 	c.Highest = reading
 	c.Running += slept
-	if wasClosing { // No event marks the return of a connection's Close, so it may be now.
+	if wasClosing { // No event marks the return of a connection's Close, so assume that it blocked until now.
 		c.closing += slept
 		c.WroteAt, c.EndedAt = c.Now(), c.Now()
 	}
@@ -196,14 +203,15 @@ func (c *Clock) MayHavePassed(m Moment, span trace.Time) bool {
 }
 
 // HasPassed reports whether a timer started at m with the given duration has definitely fired and the client has had
-// time to react. Time during which the client was held up, or blocked in a connection's Close, does not count. Use
+// time to react. Time during which the client was delayed, or blocked in a connection's Close, does not count. Use
 // HasPassed to check that the client did not act too late.
 func (c *Clock) HasPassed(m Moment, span trace.Time) bool {
 	return c.isLateFor(m.Running + span + c.closing - m.closing)
 }
 
 // HasMissed reports whether more than the client's slack has passed since a deadline or cancellation. Unlike
-// [Clock.HasPassed], it counts time blocked in a Close; see [Client.IsHeldUp] for the calls that may wait for one.
+// [Clock.HasPassed], it counts time blocked in a Close; see [Client.MayAwaitTransport] for the calls that may
+// wait for one.
 func (c *Clock) HasMissed(due Moment) bool { return c.isLateFor(due.Running) }
 
 // isLateFor reports whether more than the client's slack has passed since the given running time.

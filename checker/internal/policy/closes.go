@@ -12,7 +12,7 @@ import (
 // This file lists why the core may close a connection (rule causes), and which backoff follows (rule pacing). It infers
 // the reason from the trace, and ignores the reason that the core gives.
 
-// A reason describes what the end of a connection means for the next dial. The zero reason leaves that open.
+// A reason describes what the end of a connection means for the next dial. The zero reason means "unknown".
 type reason struct {
 	backoff    backoff
 	timeout    bool // a dial, write or reply timed out, so Close moves on to the next node (rule shut-down)
@@ -28,7 +28,7 @@ func (k *Checks) findReasons(v View, conn *facts.Conn) {
 		if applies && k.closing.conn != conn.ID {
 			k.closing = closing{conn.ID, r}
 		} else if applies && k.closing.reason != r {
-			k.closing.reason = reason{} // The core may act on either reason.
+			k.closing.reason = reason{} // Two reasons apply, and the trace does not show which the core acts on.
 		}
 	}
 

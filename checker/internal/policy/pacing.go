@@ -19,7 +19,7 @@ type pacing struct {
 	usual   pause
 	inClose trace.Time     // the longest pause once Close is called
 	backoff backoff        `state:"report"`
-	left    facts.EventRef `state:"report"` // the end of the connection
+	left    facts.EventRef `state:"report"` // the event that closed or ended the latest connection
 }
 
 // A pause bounds the time between the end of a connection and the next dial.

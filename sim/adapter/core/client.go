@@ -27,7 +27,7 @@ type Client struct {
 // run is the part of a Client that Start resets and CopyFrom assigns.
 type run struct {
 	setup adapter.Setup `state:"config"`
-	steps int           `state:"unexplored: leak checks at intervals"`
+	steps int           `state:"unexplored: it only spaces out leak checks, and a scope checks on every step"`
 }
 
 // Start implements [adapter.Client].

@@ -22,7 +22,8 @@ type Session struct {
 
 	digest [wire03.DigestSize]byte // expected response to the challenge; zero-padded on wire 0.4
 
-	lost []uint64 `state:"unexplored: wire 0.4"` // IDs of acquires dropped from the queue but not yet answered
+	// lost holds the IDs of wire 0.4 acquires that were dropped from the queue but not yet answered.
+	lost []uint64 `state:"unexplored: no scope uses wire 0.4"`
 }
 
 // servedBy reports whether the session is open on node n and has completed its handshake.
@@ -59,7 +60,7 @@ func (s *Server) encode(m *wire.Message) []byte {
 type ReplyTo struct {
 	Conn        int32
 	Incarnation uint32
-	ID          uint64 `state:"unexplored: wire 0.4"` // the request ID on wire 0.4
+	ID          uint64 `state:"unexplored: no scope uses wire 0.4"` // the request ID on wire 0.4
 }
 
 // Begin assigns slot c to a new connection to node n. The session ignores input until Open.

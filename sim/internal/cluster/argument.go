@@ -20,7 +20,7 @@ import (
 // spoilArgument replaces the key, lease or wait of v's acquire with one that the wire cannot carry. e and in are the
 // results of beginAcquire.
 func (w *workload) spoilArgument(v *caller, e *trace.Event, in *adapter.Input) {
-	const badLease, badWait = 0, 1 // The other two draws spoil the key.
+	const badLease, badWait = 0, 1 // If the draw below is 2 or 3, the key is spoiled.
 	traits := &w.p.Traits
 	cancelIsOff := traits.Cancel && !w.enabled(fault.Cancel) // The client can cancel, but this run must not.
 	switch drawn := w.choose("caller.which-argument", 4); {
@@ -69,7 +69,8 @@ func (w *workload) badLeaseOp(c int, key int16) trace.OpID {
 // drawTooLong returns a duration beyond limit to replace a valid one. Both durations are in milliseconds.
 func (w *workload) drawTooLong(valid uint32, limit clock.Time) uint32 {
 	const day = 24 * 3600 * 1000
-	modulus := uint32(w.p.Traits.Wire.MaxWait()/clock.Millisecond) + 1000 // the field wraps around here
+	// The wire's wait field wraps around to 0 at modulus, so a client that truncates modulus+valid sends a valid value.
+	modulus := uint32(w.p.Traits.Wire.MaxWait()/clock.Millisecond) + 1000
 	longest := uint32(limit / clock.Millisecond)
 	tooLong := [...]uint32{longest + 1000, longest + 1, modulus + valid, day, 7 * day}
 	return tooLong[w.choose("caller.too-long", len(tooLong))]

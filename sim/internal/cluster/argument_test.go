@@ -70,11 +70,17 @@ func TestOnlyAWaitThatIsBarelyTooLongExtendsTheRun(t *testing.T) {
 }
 
 func TestRunDoesNotDependOnTheChecks(t *testing.T) {
-	seedtest.Find(t, 2000, "is extended although it violates terms", func(seed uint64) bool {
-		checked := playCapping(seed, 16, func(*cluster.Cluster) {})
+	keepChecks := func(*cluster.Cluster) {}
+	last := seedtest.Find(t, 2000, "is extended although it violates terms", func(seed uint64) bool {
+		c := playCapping(seed, 16, keepChecks)
+		return c.Score().Broken.Has(rule.Terms) && c.QuiescentBy() > wire03.MaxSeconds*time.Second
+	})
+
+	// Compare the earlier seeds too, which cover runs that are not extended or do not violate the rule.
+	for seed := range last + 1 {
+		checked := playCapping(seed, 16, keepChecks)
 		unchecked := playCapping(seed, 16, (*cluster.Cluster).DisableChecks)
 		require.Equal(t, checked.Hash(), unchecked.Hash(), "seed %d", seed)
 		require.Equal(t, checked.QuiescentBy(), unchecked.QuiescentBy(), "seed %d", seed)
-		return checked.Score().Broken.Has(rule.Terms) && checked.QuiescentBy() > wire03.MaxSeconds*time.Second
-	})
+	}
 }

@@ -48,7 +48,7 @@ func (w *workload) attemptBegan(c int, attempt *adapter.Effect) {
 	e := w.clients.begin(trace.AcquireCalled, c)
 	e.Op, e.Key, e.Wait, e.Lease = attempt.Op, v.key, attempt.Wait, v.lease
 	if v.attempts.deadline != 0 {
-		e.Deadline = cmp.Or(v.attempts.deadline-e.Local, -1) // Zero means "no deadline".
+		e.Deadline = cmp.Or(v.attempts.deadline-e.Local, -1) // Replace 0 with -1, because 0 means "no deadline".
 	}
 	w.emit()
 

@@ -120,7 +120,7 @@ func (s *servers) breakNode(n int16, b failureMode) {
 	for c := range s.server.Sessions {
 		if b.frozen() && s.server.Sessions[c].Node == n {
 			s.deaf[c] = true
-			s.dropHeld(int32(c))
+			s.dropDelayed(int32(c))
 		}
 	}
 	if s.server.Leader == n {

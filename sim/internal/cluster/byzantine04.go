@@ -33,7 +33,7 @@ var tamperings04 = [...]tampering{
 	{fault: fault.ByzantineTruncated, send: (*byzantine).truncated},
 	{fault: fault.ByzantineError, send: (*byzantine).errorFirst04},
 	{fault: fault.ByzantineNotice, send: (*byzantine).noticeFirst04},
-	{fault: fault.ByzantineForeignLeader, send: (*byzantine).foreignSlot},
+	{fault: fault.ByzantineForeignLeader, send: (*byzantine).foreignLeader04},
 	{fault: fault.ByzantineOddFrame, send: (*byzantine).zeroFirst},
 }
 
@@ -113,17 +113,17 @@ func (b *byzantine) noticeFirst04() {
 	b.writeBeforeHonest04(wire.Message{Op: wire.OpNotice, Slot: wire04.Slot(node, b.p.Nodes)})
 }
 
-// foreignSlot precedes the reply with a leader notice or redirect that names no usable leader. Wire 0.4 identifies
-// nodes by slot number. The frame carries an out-of-range slot, NoSlot, or the sender's own slot.
-func (b *byzantine) foreignSlot() {
+// foreignLeader04 precedes the reply with a leader notice or redirect that names no usable leader. Wire 0.4
+// identifies a node by its index (Message.Slot). The frame carries an out-of-range index, NoSlot, or the sender's own.
+func (b *byzantine) foreignLeader04() {
 	own := uint8(b.servers.server.Sessions[b.conn].Node)
-	slot := oneOf(b, "byzantine.foreign-leader", uint8(b.p.Nodes), wire04.NoSlot-1, wire04.NoSlot, own)
+	leader := oneOf(b, "byzantine.foreign-leader", uint8(b.p.Nodes), wire04.NoSlot-1, wire04.NoSlot, own)
 	if b.choose("byzantine.op", 2) == 0 {
-		b.writeBeforeHonest04(wire.Message{Op: wire.OpNotice, Slot: slot})
+		b.writeBeforeHonest04(wire.Message{Op: wire.OpNotice, Slot: leader})
 		return
 	}
 	// Unlike a notice, a redirect falsely claims that the request was not executed, so it must be tainted.
-	b.forged = wire.Message{Op: wire.OpMoved, ID: b.honest.ID, Slot: slot}
+	b.forged = wire.Message{Op: wire.OpMoved, ID: b.honest.ID, Slot: leader}
 	b.writeForgedBeforeHonest()
 }
 

@@ -25,8 +25,8 @@ type clients struct {
 	dialers   []dialer                   // indexed by network connection
 	input     adapter.Input              `state:"scratch"` // the input under construction; see newInput
 	orphans   [trace.MaxClients][]orphan `state:"own"`     // orphaned grants already reported in the trace
-	frame     wire.Message               `state:"scratch"` // for parsing
-	replies   []byte                     `state:"scratch"` // an incomplete reply and the bytes that follow it
+	frame     wire.Message               `state:"scratch"` // reused for parsing frames, to avoid allocation
+	replies   []byte                     `state:"scratch"` // readReplies joins a partial reply and new bytes here
 }
 
 // A dialer identifies the client's end of a network connection. It outlives the clientConn, because bytes can still be

@@ -228,7 +228,7 @@ func (cs *clients) writable(c int, id trace.ConnID) *clientConn {
 // If every byte is accepted, the sending thread may be preempted long enough for the reply to arrive before the send
 // returns. This tests that the client is ready for a reply as soon as it sends the request.
 func (cs *clients) reserve(c int, id trace.ConnID, size int) (accepted int, pause trace.Time) {
-	cs.leave() // This is a callback from the client into simulator code.
+	cs.leave() // The client has called back into the simulator, so do not blame it for a panic here.
 	accepted = cs.net.Reserve(cs.src, cs.writable(c, id).conn, size)
 	if accepted == size && cs.withStream(choice.Schedule).draws(fault.Preemption) {
 		pause = 2 * (cs.p.Net.DelayMax + cs.p.Server.Work.Max)
@@ -245,7 +245,7 @@ func (cs *clients) reserve(c int, id trace.ConnID, size int) (accepted int, paus
 // transportFault implements [adapter.Setup.MaybeInject] for client c. It randomly decides whether fault f occurs on the
 // given connection and, if so, records it. The adapter is responsible for simulating the fault.
 func (cs *clients) transportFault(c int, f fault.Fault, id trace.ConnID) (injected bool, pause trace.Time) {
-	cs.leave() // This is a callback from the client into simulator code.
+	cs.leave() // The client has called back into the simulator, so do not blame it for a panic here.
 	transport := cs.withStream(choice.Network)
 	if injected = transport.draws(f); injected {
 		if f == fault.BlockedClose {

@@ -248,7 +248,8 @@ func (c *Cluster) Deadlines() (all [trace.MaxClients]clock.Time) {
 // Close releases the clients' resources. A later Reset creates new clients.
 func (c *Cluster) Close() error {
 	var errs []error
-	for _, cl := range c.clients.all[:cap(c.clients.all)] { // An earlier run may have had more clients.
+	// Include the slice's spare capacity, which still holds processes if an earlier run had more clients.
+	for _, cl := range c.clients.all[:cap(c.clients.all)] {
 		if closer, ok := cl.process.Client.(io.Closer); ok {
 			c.env.enter()
 			errs = append(errs, closer.Close())

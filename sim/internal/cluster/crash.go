@@ -28,7 +28,8 @@ func (n *nemesis) crashNode() {
 		return
 	}
 	node := n.anyNode()
-	if !n.servers.server.Nodes[node].Up { // The node is permanently down and must not be restarted.
+	// No crash is active, so a node that is down is permanently broken and must not be restarted.
+	if !n.servers.server.Nodes[node].Up {
 		return
 	}
 	n.crash = crash{active: true, node: node}

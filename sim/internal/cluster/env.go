@@ -23,22 +23,22 @@ type env struct {
 	firstSlot    slots                   `state:"config"`
 	uses         [numSlotKinds]slotUse   `state:"own"`
 	probes       *probe.Counts           `state:"own"`
-	budgets      Budgets                 // counts down from Params.Budgets
+	budgets      Budgets                 // remaining injections of each fault that Params.Budgets limits
 	src          choice.Source           `state:"config"`
 	healthy      bool                    // no fault burst is in progress
-	opsLeft      int                     // counts down from Params.Ops
+	opsLeft      int                     // remaining acquires and releases; starts at Params.Ops
 	quiescentBy  clock.Time              `state:"report"` // see Params.QuiescentIn
 	incarnations [trace.MaxClients]uint8 // how many times each client has restarted
 	owners       ownerTable              `state:"derived: the clients"`
 	dialect      *dialect                `state:"config"`
-	requests     []numberedRequest       `state:"unexplored: wire 0.4"`
+	requests     []numberedRequest       `state:"unexplored: no scope uses wire 0.4"`
 	log          log
 	clientLogs   clientLogs                      `state:"own"`
 	inClient     bool                            `state:"scratch"` // client code is running
 	watch        func(inClient bool)             `state:"own"`
 	onStep       func(step int64, at clock.Time) `state:"own"`
 	ending       ending                          `state:"report"`
-	parsed       wire.Message                    `state:"scratch"` // for parsing
+	parsed       wire.Message                    `state:"scratch"` // reused for parsing frames, to avoid allocation
 	addr         []byte                          `state:"scratch"` // see setAddr
 	event        trace.Event                     `state:"scratch"` // the event under construction; see begin
 }

@@ -60,7 +60,8 @@ func (cs *clients) emitFramesSent(c int, k *clientConn, accepted int) (whole int
 			kind = trace.FrameSent
 		}
 		e := cs.beginRequest(kind, c, k, at)
-		e.Assumed = k.ending && !cs.p.Traits.Sockets // A real process already knows the result of its send.
+		// A real process learns the result of a send immediately (see reserve), so it never has to assume one.
+		e.Assumed = k.ending && !cs.p.Traits.Sockets
 		request, size := cs.parseRequest(e, k, k.outgoing[at:])
 		if size == 0 {
 			break
@@ -306,7 +307,7 @@ func (e *env) describeReply(event *trace.Event, r *replyStream) {
 // already in Word.
 func (s *servers) traceReplies(c int32, data []byte) {
 	altered := s.log.alteredStep == s.log.step
-	s.log.alteredStep = 0 // A fault alters at most one write.
+	s.log.alteredStep = 0 // The fault altered only this write, so do not mark later writes in the same step.
 
 	r := replyStream{data: data, framePosition: s.position(c)}
 	for len(r.data) > 0 {

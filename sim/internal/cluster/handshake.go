@@ -81,7 +81,7 @@ func (s *servers) maybeGreet(c int32) {
 		return
 	}
 
-	// Wire 0.3 identifies the leader by address, and wire 0.4 by slot number.
+	// Wire 0.3 identifies the leader by address, and wire 0.4 by node index.
 	s.server.Send(c, &wire.Message{
 		Op:   wire.OpNotice,
 		Text: []byte(s.names.Addrs[leader]),

@@ -97,7 +97,7 @@ func (w *workload) maybeBeginIdle(v *caller) {
 	if !w.enabled(fault.IdlePeriod) {
 		return
 	}
-	if !w.healthy { // A fault burst would keep the clients busy.
+	if !w.healthy { // The clients must be idle too, but a fault burst would keep them busy.
 		return
 	}
 

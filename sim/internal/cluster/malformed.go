@@ -40,11 +40,11 @@ func (b *byzantine) taintAndComplete(out []byte) []byte {
 	for at := 0; at < len(out); {
 		n, err := wire03.ParseReply(out[at:], &b.forged)
 		switch {
-		case err != nil: // A client stops reading at an invalid frame.
+		case err != nil: // A client stops reading at an invalid frame, so the remaining bytes cannot mislead it.
 			return out
 		case n == 0: // The frame is incomplete.
 			out = appendKeepAlive(out)
-		case len(b.forged.Key) > 0: // A frame without a key, such as an error, says nothing about a lock.
+		case len(b.forged.Key) > 0: // Only a frame with a key can mislead the client about a lock.
 			b.taint(&b.honest, &b.forged)
 		}
 		at += n
@@ -162,7 +162,7 @@ func (b *byzantine) foreignLeader() {
 // capitalize returns addr with a capital first letter, or another capitalized address if addr does not start with a
 // lower-case letter. It overwrites b.field.
 func (b *byzantine) capitalize(addr string) []byte {
-	if addr[0] < 'a' || addr[0] > 'z' { // such as an IP address
+	if addr[0] < 'a' || addr[0] > 'z' { // An IP address, for example, has no first letter to capitalize.
 		addr = "n0:1"
 	}
 	b.field = append(b.field[:0], addr...)

@@ -133,7 +133,7 @@ type ServerParams struct {
 	TokenGapMax int        // maximum number of tokens skipped at random before a grant
 	TokenStep   uint64     // number of tokens always skipped before a grant
 
-	HoldReply      Window     // how long a node holds back a reply
+	HoldReply      Window     // delay added by the HoldReply fault
 	ChallengeDelay Window     // delay added by the LateChallenge fault
 	Admission      clock.Time // how long the leader delays its challenge under the SlowAdmission fault
 	SlowWork       clock.Time // time per commit on a slow node; if 0, chosen at random for each slowdown

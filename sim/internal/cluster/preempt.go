@@ -106,7 +106,8 @@ func (p preempter) Preempted(where string, pause trace.Time) {
 // by chance.
 func (p preempter) maybeHurryCaller(pause trace.Time) {
 	w := p.workload
-	if w.idle.begun || w.recovery.inProgress() { // Callers are waiting for the client's timers to expire.
+	// In an idle period or the recovery phase, callers wait on purpose so that the client's timers can expire.
+	if w.idle.begun || w.recovery.inProgress() {
 		return
 	}
 	if w.drawOutcomeAt(p.raceRate(fault.CallInPreemption), p.src, fault.CallInPreemption, 1) == 0 {
@@ -138,7 +139,8 @@ func (p preempter) maybeHurryCaller(pause trace.Time) {
 	if v.state == finished {
 		v.state = acquiringLate
 	}
-	w.schedule(v, Window{Max: pause / 2}) // The pause is on the client's clock, which may run fast.
+	// Use only half of the pause, because it is measured on the client's clock, which may run fast.
+	w.schedule(v, Window{Max: pause / 2})
 }
 
 // maybeCancelAtGrant may cancel an acquire just as its grant arrives. It is called when one of client c's goroutines or
@@ -164,6 +166,7 @@ func (cs *clients) maybeCancelAtGrant(c int, pause trace.Time) {
 	})
 	if v != nil && w.draws(fault.CancelAtGrant) {
 		v.cancelledBy = fault.CancelAtGrant
-		w.schedule(v, Window{Max: pause / 2}) // The pause is on the client's clock, which may run fast.
+		// Use only half of the pause, because it is measured on the client's clock, which may run fast.
+		w.schedule(v, Window{Max: pause / 2})
 	}
 }

@@ -64,7 +64,7 @@ const (
 type recovery struct {
 	stage   stage
 	turn    int  // number of turns started in this stage
-	settled bool // the delay that follows gettingLock has already been scheduled
+	settled bool // a turn after gettingLock has begun; only the first such turn waits for the clients to settle
 	clients [trace.MaxClients]clientRecovery
 }
 
@@ -339,12 +339,14 @@ func (w *workload) callInRecovery(v *caller) {
 	case crowding:
 		lease += 1000 * uint32(v.index) // Start with distinct leases so that uniqueLease need not search.
 	case beingRefused:
-		wait <<= 2 * w.choose("caller.refused-wait", 3) // A caller that retries needs time to use up its tries.
+		// Sometimes wait longer, so that a retry helper can use up its attempts before the wait ends.
+		wait <<= 2 * w.choose("caller.refused-wait", 3)
 	case blockingAgain:
 		lease = blockingLease + uint32(w.p.FreezeIn/clock.Millisecond)
 	case freezingLeader:
 		wait = w.p.frozenWait()
-		w.expectWorkUntil(w.queue.Now() + 2*clock.Time(wait)*clock.Millisecond) // The client may wait it out.
+		// A client that does not notice the freeze stays busy for the whole wait, so extend the run.
+		w.expectWorkUntil(w.queue.Now() + 2*clock.Time(wait)*clock.Millisecond)
 	default:
 	}
 

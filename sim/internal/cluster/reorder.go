@@ -21,56 +21,56 @@ func (s *servers) maybeReorder(n int16) {
 	pending[0], pending[i] = pending[i], pending[0]
 }
 
-// A heldFrame is a delayed reply: the node has committed the request but not yet written the frame.
-type heldFrame struct {
+// A delayedFrame is a delayed reply: the node has committed the request but not yet written the frame.
+type delayedFrame struct {
 	conn  int32
 	size  int
 	frame [wire03.MaxFrame]byte
 }
 
-func (h *heldFrame) bytes() []byte { return h.frame[:h.size] }
+func (d *delayedFrame) bytes() []byte { return d.frame[:d.size] }
 
-// heldReplySlots returns the number of event queue slots needed for delayed replies: one per connection, or none if the
-// HoldReply fault is disabled. Unused slots would slow down the queue.
-func (s *servers) heldReplySlots() int {
+// delayedReplySlots returns the number of event queue slots needed for delayed replies: one per connection, or none if
+// the HoldReply fault is disabled. Unused slots would slow down the queue.
+func (s *servers) delayedReplySlots() int {
 	if s.p.Rates[fault.HoldReply] > 0 {
 		return s.p.Net.Conns
 	}
 	return 0
 }
 
-// maybeHoldBack may delay a reply on connection c, and reports whether it did. If so, the caller must not write the
-// frame; sendHeld writes it later, along with the connection's other delayed replies.
-func (s *servers) maybeHoldBack(c int32, frame []byte) bool {
+// maybeDelayReply may delay a reply on connection c, and reports whether it did. If so, the caller must not write the
+// frame; sendDelayed writes it later, along with the connection's other delayed replies.
+func (s *servers) maybeDelayReply(c int32, frame []byte) bool {
 	if !s.maybeInject(fault.HoldReply, s.atConn(c)) {
 		return false
 	}
 
-	held := heldFrame{conn: c}
-	held.size = copy(held.frame[:], frame)
-	s.held = append(s.held, held)
-	if slot := s.firstSlot[heldReply] + int(c); !s.queue.Armed(slot) {
+	d := delayedFrame{conn: c}
+	d.size = copy(d.frame[:], frame)
+	s.delayed = append(s.delayed, d)
+	if slot := s.firstSlot[delayedReply] + int(c); !s.queue.Armed(slot) {
 		s.arm(slot, s.p.Server.HoldReply)
 	}
 	return true
 }
 
-// sendHeld writes all of connection c's delayed replies in random order.
-func (s *servers) sendHeld(c int32) {
+// sendDelayed writes all of connection c's delayed replies in random order.
+func (s *servers) sendDelayed(c int32) {
 	for {
-		i := s.chooseWhere("server.which-held", len(s.held), func(i int) bool { return s.held[i].conn == c })
+		i := s.chooseWhere("server.which-held", len(s.delayed), func(i int) bool { return s.delayed[i].conn == c })
 		if i < 0 {
 			return
 		}
-		s.writeFrame(c, s.held[i].bytes())
-		s.held = slices.Delete(s.held, i, i+1)
+		s.writeFrame(c, s.delayed[i].bytes())
+		s.delayed = slices.Delete(s.delayed, i, i+1)
 	}
 }
 
-// dropHeld discards connection c's delayed replies. It is called when the node will never write to c again.
-func (s *servers) dropHeld(c int32) {
-	if s.heldReplySlots() > 0 {
-		s.held = slices.DeleteFunc(s.held, func(h heldFrame) bool { return h.conn == c })
-		s.queue.Clear(s.firstSlot[heldReply] + int(c))
+// dropDelayed discards connection c's delayed replies. It is called when the node will never write to c again.
+func (s *servers) dropDelayed(c int32) {
+	if s.delayedReplySlots() > 0 {
+		s.delayed = slices.DeleteFunc(s.delayed, func(d delayedFrame) bool { return d.conn == c })
+		s.queue.Clear(s.firstSlot[delayedReply] + int(c))
 	}
 }

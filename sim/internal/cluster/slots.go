@@ -16,7 +16,7 @@ const (
 	callerTurn                    // per caller: its next turn
 	nodeWork                      // per node: its next commit
 	lateChallenge                 // per connection: a delayed challenge
-	heldReply                     // per connection: delayed replies
+	delayedReply                  // per connection: delayed replies
 	leaderTimer                   // the next expiry of a lease or wait
 	election                      // the end of an election
 	startOfBurst                  // the start of the run's only fault burst; see NemesisParams.OnceAt
@@ -41,7 +41,8 @@ type slotUse struct {
 func (c *Cluster) slotUses() [numSlotKinds]slotUse {
 	e, p := &c.env, &c.env.p
 	one := func() int { return 1 }
-	oneUnlessScope := func() int { // Even an idle slot would lengthen every state that the model checker encodes.
+	// Omit the slots that no scope uses, because even an idle slot lengthens every encoded state.
+	oneUnlessScope := func() int {
 		if p.IsScope() {
 			return 0
 		}
@@ -68,9 +69,9 @@ func (c *Cluster) slotUses() [numSlotKinds]slotUse {
 			fire:  func(conn int) { c.servers.challenge(int32(conn)) },
 			host:  sessionHost,
 		},
-		heldReply: {
-			count: c.servers.heldReplySlots,
-			fire:  func(conn int) { c.servers.sendHeld(int32(conn)) },
+		delayedReply: {
+			count: c.servers.delayedReplySlots,
+			fire:  func(conn int) { c.servers.sendDelayed(int32(conn)) },
 			host:  sessionHost,
 		},
 		leaderTimer: {

@@ -13,7 +13,7 @@ import (
 // traces look the same for both formats, the cluster invents a unique owner for each acquire and copies the missing
 // fields from each request to its reply.
 //
-// In this file, "slot" means a wire 0.4 node index, not an event queue slot.
+// On wire 0.4, a frame's Slot field holds a node index. It is unrelated to the event queue's slots.
 
 var dialect04 = dialect{
 	parseRequest: func(offset uint64, data []byte, m *wire.Message) (int, error) {
@@ -75,7 +75,7 @@ func (e *env) requestOf(conn dialer, id uint64) wire.Message {
 // parseReply04 implements dialect.parseReply for wire 0.4. A node's first two frames are the challenge and the
 // authentication result, and the rest are replies.
 //
-// We translate each reply to wire 0.3 form: missing fields come from the matching request, and the leader's slot number
+// We translate each reply to wire 0.3 form: missing fields come from the matching request, and the leader's node index
 // becomes an address.
 func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int, error) {
 	switch at.offset {
@@ -115,7 +115,7 @@ func (e *env) parseReply04(at framePosition, data []byte, m *wire.Message) (int,
 	return n, nil
 }
 
-// badChallenges04 returns challenges that each have one corrupted byte in the name, version, mode or slot field.
+// badChallenges04 returns challenges that each have one corrupted byte in the name, version, mode or Slot field.
 func badChallenges04() (all [][]byte) {
 	for at := range wire04.ChallengeSize - wire04.NonceSize {
 		bad := wire04.Append(nil, &wire.Message{Op: wire.OpChallenge, Text: make([]byte, wire04.NonceSize)})

@@ -44,7 +44,7 @@ type workload struct {
 	working   [trace.MaxClients]int // unfinished callers per client; not maintained once the client is closed
 	retired   []tag                 // tags of recently returned acquires whose requests may still be written
 
-	// nextArrival holds the start of each client's first interval that no caller has taken; see scheduleRound.
+	// nextArrival is the earliest time for each client's next unscheduled open-loop acquire; see scheduleRound.
 	nextArrival [trace.MaxClients]clock.Time `state:"unexplored: no scope is open-loop"`
 
 	idle     idleState `state:"unexplored: only guests have idle periods"`
@@ -65,25 +65,29 @@ type caller struct {
 	token      uint64 // token of the latest grant
 
 	client int        `state:"config"`
-	index  int        `state:"config"`           // index among the client's callers
-	lease  uint32     `state:"unexplored: tags"` // lease of the latest acquire in milliseconds, rounded up to whole seconds
-	until  clock.Time `state:"report"`           // end of the lease on the client's clock; used only by hitGrantProbes
+	index  int        `state:"config"` // index among the client's callers
+	until  clock.Time `state:"report"` // end of the lease on the client's clock; used only by hitGrantProbes
 
-	keeps   bool `state:"unexplored: no scope has a recovery phase"` // the grant is kept for the recovery phase to release
-	written bool `state:"unexplored: tags"`                          // the latest acquire's request has been written
+	// lease is the latest acquire's lease in milliseconds, rounded up to whole seconds.
+	lease uint32 `state:"unexplored: all leases in a scope are equal, because the core needs no tags"`
+
+	// written is true if the latest acquire's request has been written.
+	written bool `state:"unexplored: it only decides whether to retire a tag, and the core needs no tags"`
+
+	keeps bool `state:"unexplored: no scope has a recovery phase"` // the recovery phase will release the grant
 
 	// promised is true if the caller promised to release the grant of its latest acquire.
 	promised bool
 
 	invalid  bool     `state:"unexplored: the core gets no bad arguments"` // the latest acquire has a bad argument
 	badLease uint32   `state:"unexplored: the core gets no bad arguments"` // the latest acquire's lease, if too long
-	attempts attempts `state:"unexplored: only guests retry"`              // of the latest acquire
+	attempts attempts `state:"unexplored: only guests retry"`              // the latest acquire's attempts
 
 	// badWaitEnds is when the latest acquire's wait ends, if that wait is too long and the caller cannot cancel.
 	badWaitEnds clock.Time `state:"unexplored: the core gets no bad arguments"`
 
 	// cancelledBy is the fault that scheduled the pending acquire's cancellation. The zero value means fault.Cancel.
-	cancelledBy fault.Fault `state:"unexplored: preemption"`
+	cancelledBy fault.Fault `state:"unexplored: only a preemption sets it, and the core is never preempted"`
 
 	// returned is a bitmask of the calls in the latest round that have returned. It uses the same bits as open.
 	returned uint8
@@ -547,7 +551,8 @@ func (w *workload) acquireReturned(v *caller, result *adapter.Effect) {
 // beginHold records that v was granted a lock with the given token and schedules the release.
 func (w *workload) beginHold(v *caller, token uint64) {
 	v.unsent = 0
-	mayRelease := w.mayRelease(v.client, token) // Check before setting v.token, which would match itself.
+	// Call mayRelease before setting v.token, or it would mistake this grant for a duplicate.
+	mayRelease := w.mayRelease(v.client, token)
 	v.state = holding
 	v.token = token
 	w.hitGrantProbes(v)
@@ -679,7 +684,8 @@ func (w *workload) closeClient(c int, f fault.Fault) {
 			w.stopCaller(v)
 		}
 	}
-	if w.p.Recovery && w.recovery.stage != afterRecovery { // The other clients may have been waiting for this one.
+	// A recovery turn waits for every open client, so closing this client may let the next turn begin.
+	if w.p.Recovery && w.recovery.stage != afterRecovery {
 		w.advanceRecovery()
 	}
 	if !w.p.Traits.Shutdown {

@@ -74,7 +74,7 @@ func causeOf(err error) trace.Cause {
 	case errors.Is(err, client.ErrClosed):
 		return trace.CauseClosed
 	case errors.Is(err, client.ErrAuthFailed):
-		return trace.CauseRefused
+		return trace.CauseWrongSecret
 	case errors.Is(err, context.Canceled):
 		return trace.CauseCancelled
 	case errors.Is(err, context.DeadlineExceeded) && errors.Is(err, client.ErrNotSent):

@@ -69,7 +69,7 @@ var (
 
 // causes lists the causes a driver can report. trace.CauseClosed is absent because a driver cannot close its client.
 var causes = []trace.Cause{
-	trace.CauseFull, trace.CauseCancelled, trace.CauseDeadline, trace.CauseRefused, trace.CauseExpired,
+	trace.CauseFull, trace.CauseCancelled, trace.CauseDeadline, trace.CauseWrongSecret, trace.CauseExpired,
 	trace.CauseResent,
 }
 
