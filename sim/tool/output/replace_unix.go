@@ -37,7 +37,8 @@ func writeAndRename(name string, render func(io.Writer) error) error {
 	defer f.Cleanup()
 	if old, err := os.Stat(name); err == nil {
 		owner := old.Sys().(*syscall.Stat_t)
-		_ = f.Chown(int(owner.Uid), int(owner.Gid)) // Only root may give a file away.
+		// Try to keep the old owner. Ignore errors, because only root may change a file's owner.
+		_ = f.Chown(int(owner.Uid), int(owner.Gid))
 	}
 	if err := render(f); err != nil {
 		return err

@@ -82,7 +82,8 @@ func Parse(text []byte) (*File, error) {
 	}
 	f.Comment = comment.String()
 
-	if f.Seeded && seedErr != nil { // In a file with draws, the seed only records where they came from.
+	// A malformed seed is an error only in a seed-only file. A file with draws does not need its seed to replay.
+	if f.Seeded && seedErr != nil {
 		return nil, seedErr
 	}
 	if _, ok := scenario.Find(f.Scenario); !ok {
@@ -108,12 +109,12 @@ func (f *File) parseField(line string) (err error) {
 	switch name {
 	case "seed":
 		err = f.parseSeed(value)
-	case "shrunk-from": // The scenario need not exist any longer.
+	case "shrunk-from": // Do not look up the original scenario, which may since have been removed.
 		original, seed, _ := strings.Cut(value, " ")
 		f.ShrunkFrom = trace.Slug(original)
 		err = f.parseSeed(seed)
 	case "build":
-		_ = f.Build.UnmarshalText([]byte(value)) // The run does not depend on it, so it may stay unknown.
+		_ = f.Build.UnmarshalText([]byte(value)) // Ignore a malformed build, because the replay does not depend on it.
 	case "verdict":
 		err = f.parseVerdict(value)
 	case "step":

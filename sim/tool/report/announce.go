@@ -53,11 +53,14 @@ func (a *Announcer) Findings(findings []sweep.Finding) {
 		if slices.Contains(a.announced, f.ID) || !f.Fails() || f.IsLimit() {
 			continue
 		}
-		where := "a replay file" // The file may get deleted, so announce again if a seed hits the finding.
+		// A finding that comes only from a replay file is not added to a.announced. The file may get deleted, so we
+		// announce the finding again if a seed hits it.
+		where := "a replay file"
 		if f.Runs > 0 {
 			where = fmt.Sprint("seed ", f.Example.Seed)
 			a.announced = append(a.announced, f.ID)
-			f.Recorded, f.Shrunk = nil, false // Give the seed's own command.
+			// Make findingCommand return the seed's plain command, without a replay file or --shrink.
+			f.Recorded, f.Shrunk = nil, false
 		}
 		command := findingCommand(&f)
 		if a.Command != nil && command != "" {

@@ -74,7 +74,8 @@ func ResultCommand(r *sim.Result) string {
 // recorded with. The command names the client explicitly because, for security, ticketsim runs a package or driver only
 // if it appears on the command line.
 func ReplayCommand(file string, s sim.Spec, flags ...string) string {
-	if _, err := spec.ParseNumber(file); err == nil || strings.HasPrefix(file, "-") { // It looks like a seed or a flag.
+	// Keep ticketsim from mistaking the file name for a seed or a flag.
+	if _, err := spec.ParseNumber(file); err == nil || strings.HasPrefix(file, "-") {
 		file = "./" + file
 	}
 	return specCommand([]string{"run", file}, s.OnlyClient(), flags...)

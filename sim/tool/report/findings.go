@@ -21,9 +21,9 @@ import (
 // A group holds the failing findings that violate one rule, on one build of one client. One bug usually breaks a rule
 // in several ways, each with its own ID, so reports for people have one entry for each group.
 type group struct {
-	sweep.Finding        // the first of them, with the Runs of all
+	sweep.Finding        // the group's first finding, with Runs summed over the group
 	name          string // such as "no-fifo" or "panic in demux.New"
-	members       []int  // their indices among all findings
+	members       []int  // indices into the findings passed to groupsOf
 }
 
 // groupsOf groups the failing ones among the given [Findings], and keeps their order.
@@ -125,7 +125,9 @@ func findingText(f *sweep.Finding, t *timeline.Timeline) string {
 	// The file's comment holds the account as it was recorded, unless someone has replaced it with their own words.
 	file, err := replay.Load(f.ReplayFile)
 	hasAccount := err == nil && strings.Contains(file.Comment, failPrefix)
-	if hasAccount && file.Step == f.Shown().Step && f.Note == "" { // Otherwise a fuzzed or different run fails now.
+	// The comment describes the recorded run. A different failing step, or a Note, means that another run fails now,
+	// such as a fuzzed one.
+	if hasAccount && file.Step == f.Shown().Step && f.Note == "" {
 		return notesText(f) + strings.TrimSuffix(file.Comment, "\n") + "\n"
 	}
 	return notesText(f) + logText(f.Shown()) + Describe(f.Shown())
@@ -144,7 +146,9 @@ func differenceLines(r *sim.Result) []string {
 // returns that run's timeline, or the example's if it cannot be shrunk. The timeline is nil if the failure does not
 // recur, or if ctx is done first. Any error wraps a host.Limit.
 func Shrink(ctx context.Context, s *session.Session, f *sweep.Finding) (*timeline.Timeline, error) {
-	s.Known = f.Example.Known // The finding's command lists only these, and must shrink to the same run.
+	// The finding's command passes only the example's known entries to --known. Use the same list, so that the command
+	// shrinks to the same run as we do.
+	s.Known = f.Example.Known
 	run, end, err := s.ShrinkSeed(ctx, &f.Example)
 	if err != nil || ctx.Err() != nil {
 		return nil, err

@@ -101,7 +101,8 @@ func commandBlock(f *sweep.Finding) string {
 		block     = "%s\n\n```sh\n%s\n```\n"
 	)
 	switch {
-	case f.Runs > 0 && showsFile(f): // The reader may not have the file, or may have copied it to another path.
+	case f.Runs > 0 && showsFile(f):
+		// f.Command names a replay file that the reader may not have at that path, so give a seed's command too.
 		return fmt.Sprintf(block+"\n"+block,
 			reproduce, ResultCommand(&f.Example), "To repeat the earlier finding's run, which is shown here:", f.Command)
 	case f.Runs > 0 && f.ReplayFile != "":

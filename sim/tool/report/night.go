@@ -38,7 +38,7 @@ func Read(dirs []string, steps []Step, night string) (*Report, error) {
 			switch {
 			case err != nil && isLatest:
 				return nil, err
-			case err != nil: // History must not affect the verdict.
+			case err != nil: // Skip an earlier sweep's unreadable file, because history must not affect the verdict.
 				continue
 			case isLatest && !isOtherNight(result.Night):
 				counted = append(counted, result)
@@ -69,7 +69,8 @@ func (r *Report) setNight(origins []origin) {
 	requested := r.Night != ""
 	byTime := slices.SortedStableFunc(slices.Values(origins), func(a, b origin) int { return a.began.Compare(b.began) })
 	if !requested && len(origins) > 0 {
-		// If the IDs differ, the report is incomplete whichever we pick. The choice only words the error.
+		// Use the latest nightly run ID. If there are several IDs, the report is incomplete whichever we pick, so the
+		// choice affects only the error message.
 		r.Night = byTime[len(byTime)-1].night
 	}
 	for _, o := range byTime {
@@ -89,7 +90,7 @@ type Total struct {
 	sweep.Total
 	Name    string          `json:"-"`                        // the Spec's label, made unique within the report
 	Shards  []*sweep.Result `json:"-"`                        // just one if the sweep was not sharded
-	Missing []sweep.Shard   `json:"missing_shards,omitempty"` // the shards that no directory of the night holds
+	Missing []sweep.Shard   `json:"missing_shards,omitempty"` // shards without a result in this nightly run
 }
 
 // areShards reports whether a and b are shards that belong together.
@@ -158,7 +159,7 @@ type Night struct {
 	Commits  []string  `json:"commits,omitempty"`
 	Seeds    uint64    `json:"seeds"`
 	Findings []string  `json:"findings,omitempty"` // IDs of the failures and of the violations that were not accepted
-	Passed   bool      `json:"sweeps_passed"`      // all of these sweeps passed; steps and missing shards are not recorded
+	Passed   bool      `json:"sweeps_passed"`      // every sweep passed; ignores CI steps and missing shards
 }
 
 // addHistory adds a sweep that does not count to r.History.

@@ -177,10 +177,12 @@ func DrawFinding(s *session.Session, f *sweep.Finding) (*Run, error) {
 		return nil, nil
 	}
 	s.Known = f.ReplayKnown
-	if f.Runs > 0 && f.Recorded == nil { // Until the file is shrunk, it holds the first example, not the simplest.
+	// An unshrunk file holds the first example that the sweep found. Run the simplest example's seed instead.
+	if f.Runs > 0 && f.Recorded == nil {
 		file, s.Known = replay.OfSeed(&f.Example), f.Example.Known
 	}
-	again, err := s.Replay(file, false) // Perhaps only one of the file's fuzzed runs fails.
+	// Session.Replay also fuzzes the file, which matters if only a fuzzed run reproduces the failure.
+	again, err := s.Replay(file, false)
 	if err != nil {
 		return nil, err
 	}
@@ -197,6 +199,6 @@ func DrawFinding(s *session.Session, f *sweep.Finding) (*Run, error) {
 	if f.Shrunk {
 		run.Timeline.Run.Shrunk, run.Timeline.Run.ShrinkNote = f.Example.Length(), f.ShrinkNote
 	}
-	run.History = "" // Twenty visualizations would make the report slow to load.
+	run.History = "" // Omit Porcupine's visualization, because one per finding would make the report slow to load.
 	return run, nil
 }

@@ -28,10 +28,10 @@ type Report struct {
 	Reasons []string // why the report does not pass, most severe first; empty if it does
 
 	Night    string          // ID of the nightly run; empty if it has none
-	Began    time.Time       // when its first sweep or step began; zero if nothing counts
-	Totals   []*Total        // the sweeps that count, most failures first
-	Findings []sweep.Finding // their findings; see [Findings]
-	Steps    []Step          // the other CI steps that count
+	Began    time.Time       // start of the nightly run's first sweep or step; zero if it has none
+	Totals   []*Total        // the sweeps that count toward the verdict, most failures first
+	Findings []sweep.Finding // the findings of the sweeps in Totals; see [Findings]
+	Steps    []Step          // the other CI steps that count toward the verdict
 
 	// OtherNights lists the directories whose sweep or step belongs to another nightly run. If Mixed is set, no run was
 	// requested, so they count, and the report is incomplete. Otherwise they do not count.
@@ -116,7 +116,7 @@ func (r *Report) Save(dir string) error {
 // If dir contains no report, Remove does nothing, to avoid deleting an unrelated file with a name like summary.md.
 func Remove(dir string) error {
 	marker := filepath.Join(dir, JSONFile)
-	if output.IsStream(marker) { // Reading it could block.
+	if output.IsStream(marker) { // A pipe or device holds no earlier report, and reading it could block.
 		return nil
 	}
 	if text, _ := os.ReadFile(marker); !bytes.Contains(text, []byte(`"sweeps":`)) {

@@ -80,7 +80,8 @@ func ruleCommand(c *sweep.Total, id string, seed uint64) string {
 	s := c.Spec
 	s.Checks = spec.Checks(rule.SetOf(id))
 	for i := range rule.SetOf(id).All {
-		if c.Summary.Scorecard[i].Unobservable > 0 { // The rule cannot be selected by itself for this client.
+		// ticketsim refuses to select a rule that the client cannot exercise, so keep the sweep's checks.
+		if c.Summary.Scorecard[i].Unobservable > 0 {
 			s.Checks = c.Checks
 		}
 	}

@@ -48,7 +48,8 @@ func ReadStep(dir string) (Step, error) {
 		return s, err
 	}
 	s.night = strings.TrimSpace(night)
-	s.began, _ = time.Parse(time.RFC3339, strings.TrimSpace(began)) // Times never affect a verdict.
+	// Ignore malformed times, because they never affect a verdict.
+	s.began, _ = time.Parse(time.RFC3339, strings.TrimSpace(began))
 	s.seconds, _ = strconv.Atoi(strings.TrimSpace(seconds))
 
 	if text = strings.TrimSpace(text); text == "skipped" {

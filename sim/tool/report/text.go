@@ -27,7 +27,8 @@ func RunText(t *timeline.Timeline) string {
 // before shrinking, or 0.
 func SizeText(r *sim.Result, nodes, clients int, shrunkFrom int64) string {
 	length := Plural(r.Length(), "step")
-	if !r.Fails() { // It goes on after a fault of the server that is meant to be caught.
+	// Length stops at the violation, but a run continues after a check catches a deliberate server fault.
+	if !r.Fails() {
 		length = Plural(r.Steps, "step")
 	}
 	if shrunkFrom > 0 {
@@ -184,12 +185,14 @@ func notesText(f *sweep.Finding) (text string) {
 		text += "    " + seedOnlyNote + "\n"
 	}
 	if f.Runs == 0 {
-		text += trace.Wrap("    its ID is "+f.ID, 8) // The summary lists only the IDs that seeds hit.
+		text += trace.Wrap("    its ID is "+f.ID, 8) // No seed hit this finding, so the summary does not list its ID.
 	}
 	if f.Runs == 0 && f.Note != "" {
 		text += trace.Wrap("    "+fileText(f), 8)
 	}
-	if f.FaultyServer && f.Recorded == nil { // A shrunk run has a faulty server only if the failure seems to need one.
+	// This caveat is about the seeds' runs, so omit it if another run is shown. A shrunk run keeps a faulty server only
+	// if the failure seems to need one.
+	if f.FaultyServer && f.Recorded == nil {
 		text += trace.Wrap("    all of these runs had a faulty server, so the failure may depend on it", 8)
 	}
 	return text

@@ -101,7 +101,8 @@ func (s *Session) Replay(f *replay.File, repeat bool) (Replayed, error) {
 		r.State = StillFails
 	case res.Fails() && s.Known.Accepts(f.ID()):
 		r.State = Accepted
-		if res.Verdict != sim.Unknown { // A limit after the accepted failure is not another bug.
+		// A run that continues past the accepted failure and then reaches a simulator limit is not another bug.
+		if res.Verdict != sim.Unknown {
 			r.Others = []replay.Recording{own}
 		}
 	case res.Fails():
@@ -179,7 +180,7 @@ type search struct {
 
 	others    []replay.Recording // see Replayed.Others
 	failure   *replay.Recording  // the latest run that satisfies failsFile, or nil
-	failedRun int                // the number of that run
+	failedRun int                // the number of the fuzzed run stored in failure
 }
 
 // newSearch returns a search for f, given the replay of its own run.

@@ -58,7 +58,8 @@ func (s *Session) Shrink(ctx context.Context, run replay.Recording) (short repla
 	if err := CheckShrinkable(&run.Result); err != nil {
 		return replay.Recording{}, "", err
 	}
-	if f.Seeded { // Callers record a run before shrinking it, so there were too many draws to record.
+	// Callers record a run just before shrinking it, so a seed-only file means that it had too many draws to record.
+	if f.Seeded {
 		return replay.Recording{}, "", errTooLong
 	}
 

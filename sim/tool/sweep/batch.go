@@ -106,7 +106,7 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 	if !host.Reached(err) {
 		err = cmp.Or(w.examineFindings(&sum), err)
 	}
-	if host.Reached(err) { // The batch will be run again when the sweep continues.
+	if host.Reached(err) { // Discard the partial sum, because a continued sweep reruns the whole batch.
 		return Sum{}, &LimitError{Err: err, Seeds: b.Seeds}
 	}
 	return sum, err

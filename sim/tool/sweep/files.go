@@ -98,7 +98,7 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 		return f, nil, err
 	}
 	f.Replay, f.Note, f.ReplayKnown = r.State, r.Why, r.Result.Known
-	if r.Fuzzed { // Any of the fuzzed runs may have needed any entry.
+	if r.Fuzzed { // We do not know which known violations the fuzzed runs hit, so keep the whole list.
 		f.ReplayKnown = runner.Known
 	}
 	switch err := session.Untestable(&r.Result); {
@@ -121,7 +121,7 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 	}
 	f.SeedOnly = file.Seeded
 	f.setExample(&r.Result)
-	if r.Result.Verdict == sim.Pass { // There is no failure ID.
+	if r.Result.Verdict == sim.Pass { // A passing run has no failure ID, so identify the finding by its file.
 		f.ID = name
 	}
 	return f, r.Others, nil
@@ -157,7 +157,8 @@ func (s *store) saveOther(other otherFailure) error {
 // saveFindings makes sure that a replay file reproduces each of the seeds' findings, and stores its name in the
 // finding. A finding gets no file if it is a limit or is not [session.Reproducible].
 func (s *store) saveFindings() error {
-	s.result.Findings = slices.Clone(s.result.Findings) // The running sweep owns the original.
+	// Copy the findings before editing them, because the scheduler's running total shares the slice.
+	s.result.Findings = slices.Clone(s.result.Findings)
 	findings := s.result.Findings
 	for i := range findings {
 		s.link(&findings[i])
@@ -211,7 +212,9 @@ func (s *store) saveExample(f *Finding) error {
 // sessionFor returns a new session for the runs of f's example. The caller must close it.
 func (s *store) sessionFor(f *Finding) *session.Session {
 	runner := s.session.Fresh()
-	runner.Known = f.Example.Known // The finding's command lists only these, and must shrink to the same run.
+	// The finding's command passes only the example's known entries to --known. Use the same list, so that the command
+	// shrinks to the same run as we do.
+	runner.Known = f.Example.Known
 	return runner
 }
 
@@ -254,7 +257,7 @@ func (s *store) shrink(ctx context.Context, workers int, progress func(done, tot
 	if s == nil {
 		return nil
 	}
-	if err := s.save(); err != nil { // Shrinking can take minutes.
+	if err := s.save(); err != nil { // Save the seeds' results first, because shrinking can take minutes.
 		return err
 	}
 	var findings []*Finding
@@ -298,9 +301,9 @@ func (s *store) saveShrunk(ctx context.Context, f *Finding) error {
 	switch {
 	case err != nil:
 		return err
-	case ctx.Err() != nil: // The finding's command would not shrink to the same run.
+	case ctx.Err() != nil: // Shrinking was interrupted, so the finding's --shrink command would not arrive at this run.
 		return nil
-	case run.Result.ID() != f.ID: // The client is nondeterministic.
+	case run.Result.ID() != f.ID: // The seed no longer fails the same way, so the client is nondeterministic.
 		return nil
 	case run.File.Seeded, run.File.Step > old.Step:
 		return nil

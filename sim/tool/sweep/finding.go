@@ -23,7 +23,7 @@ type Finding struct {
 	FaultyServer bool              `json:"faulty_server,omitempty"` // the server misbehaved in every failing run
 	Example      sim.Result        `json:"example"`                 // the simplest failing run, or ReplayFile's run
 	ReplayFile   string            `json:"replay_file,omitempty"`   // path to the replay file, if any
-	ReplayKnown  spec.Known        `json:"replay_known,omitempty"`  // the known violations that precede its failure
+	ReplayKnown  spec.Known        `json:"replay_known,omitempty"`  // the --known list for replaying ReplayFile
 	SeedOnly     bool              `json:"seed_only,omitempty"`     // ReplayFile has no draws; see [replay.File.Seeded]
 
 	// Recorded is the run in ReplayFile, unless that is the unshrunk run of one of the sweep's seeds. If Shrunk is set,

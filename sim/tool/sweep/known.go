@@ -11,7 +11,8 @@ import (
 type Occurrences struct {
 	Runs      uint64 `json:"runs"`
 	FirstSeed uint64 `json:"first_seed"` // the lowest seed
-	// After holds the known entries that FirstSeed needs to get as far as this violation.
+	// After lists the known entries that match earlier violations in FirstSeed's run. Pass them to --known, or the run
+	// fails before it reaches this violation.
 	After spec.Known `json:"after,omitempty"`
 	// Accepted reports whether the sweep's known list covers the violation at this frequency.
 	Accepted bool `json:"accepted,omitempty"`
@@ -26,7 +27,8 @@ func (s *Sum) addViolation(id string, o Occurrences) {
 		if old.FirstSeed < o.FirstSeed {
 			o.FirstSeed, o.After = old.FirstSeed, old.After
 		}
-		o.Accepted = o.Accepted && old.Accepted // One shard cannot accept a violation for another.
+		// A violation that is too frequent in one shard stays unaccepted, even if it is rare in the others.
+		o.Accepted = o.Accepted && old.Accepted
 	}
 	s.Violations[id] = o
 }
@@ -65,7 +67,8 @@ func (s *Sum) NewViolations() []string {
 // UnseenKnown returns the entries in t.Known that matched no failure.
 func (t *Total) UnseenKnown() []string {
 	ids := t.ViolationIDs()
-	for _, f := range t.Findings { // A crash loses the run's violations.
+	// A run that crashed has no list of violations, so match the entries against the findings' IDs too.
+	for _, f := range t.Findings {
 		ids = append(ids, f.ID)
 	}
 	_, unused := t.Known.Split(ids)

@@ -175,7 +175,8 @@ func (r *Result) locate(f Finding) Finding {
 	if f.ReplayFile != "" {
 		f.ReplayFile = filepath.Join(r.Dir, f.ReplayFile)
 	}
-	if f.Runs > 0 && !exists(f.ReplayFile) { // The seed still reproduces the failure.
+	// Do not name a missing file. The example's seed reproduces the failure without it.
+	if f.Runs > 0 && !exists(f.ReplayFile) {
 		f.ReplayFile, f.SeedOnly = "", false
 		if !f.Shrunk {
 			f.Recorded = nil

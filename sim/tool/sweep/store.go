@@ -26,13 +26,13 @@ const (
 // directory, and does nothing. A store is not safe for concurrent use.
 type store struct {
 	result     *Result
-	number     int     // of the result file
-	unfinished *Result // the sweep in that file, if begin may continue it
+	number     int     // the N in the result file's name, sweeps/N.json
+	unfinished *Result // the unfinished sweep that open found in N.json, or nil; begin may continue it
 	lock       *flock.Flock
 
-	session *session.Session // never runs; every file gets a fresh copy
+	session *session.Session // only a template: each replay file runs in a fresh copy
 	comment CommentFunc
-	files   map[string]savedFile // by failure ID; only the files that fail in this sweep
+	files   map[string]savedFile // the replay files that fail on this sweep's code, by failure ID
 
 	savedAt       time.Time // time of the latest checkpoint
 	savedFailures int       // the number of findings and new violations at savedAt
@@ -56,7 +56,7 @@ func (s *store) open() error {
 	}
 	// Remove what a killed sweep left behind. Package output names a temporary file ".NAME" followed by a number.
 	for _, pattern := range []string{".*" + replayExt + "[0-9]*", resultsDir + "/.*.json[0-9]*"} {
-		names, _ := fs.Glob(os.DirFS(r.Dir), pattern) // The pattern is valid.
+		names, _ := fs.Glob(os.DirFS(r.Dir), pattern) // Glob fails only if the pattern is malformed.
 		for _, name := range names {
 			os.Remove(s.path(name))
 		}

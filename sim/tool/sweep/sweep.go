@@ -146,7 +146,9 @@ func (s *scheduler) work(ctx context.Context) {
 func (s *scheduler) assign(ctx context.Context, seeds *Range) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	defer s.changed.Broadcast() // If ctx ends in the middle of a batch, the other workers must not wait for the rest.
+	// If ctx is done, this worker abandons its remaining seeds. Wake the workers that are waiting for those seeds'
+	// results, or they would block forever.
+	defer s.changed.Broadcast()
 
 	for s.stopped == nil && ctx.Err() == nil {
 		switch {

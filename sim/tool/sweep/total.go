@@ -173,7 +173,7 @@ func (t *Total) NotInjected() (names []string) {
 	if t.Summary.Runs() < t.Seeds {
 		return nil
 	}
-	given, _ := spec.ParseRates(t.Faults) // The Spec is valid.
+	given, _ := spec.ParseRates(t.Faults) // This cannot fail, because the sweep validated its Spec.
 	injected := func(f fault.Fault) bool { return t.Probes[f.String()] > 0 }
 	for g := range fault.Groups {
 		if given.ByGroup[g] != 0 && t.Summary.Faults[g.String()] == 0 {

@@ -117,7 +117,8 @@ func Shrink(original Recording, run Run, o Options) (Result, error) {
 		exhausted = s.walk()
 		walked := s.size
 		s.edit()
-		if s.size.compareCost(walked) == 0 { // Another walk would start where the last one gave up.
+		// The edits did not lower the cost, so another walk would start where the last one gave up.
+		if s.size.compareCost(walked) == 0 {
 			break
 		}
 	}

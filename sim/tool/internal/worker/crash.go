@@ -62,7 +62,9 @@ func newCrash(status int, output string) *crash {
 		c.refusedBytes, _ = strconv.ParseUint(m[1], 0, 64)
 	}
 	switch {
-	case report == "": // A client can call os.Exit with any status, including the watchdog's.
+	case report == "":
+		// Without a crash report, even the watchdog's exit status is no sign of a hang, because a client can call
+		// os.Exit with any status.
 		c.reason = fmt.Sprint("exit status ", status)
 	case reason == "panic":
 		c.panicked, _, _ = strings.Cut(report, "\n")

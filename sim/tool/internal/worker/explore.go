@@ -100,7 +100,9 @@ func (e *searchEnd) isOutOfMemory(traced bool) bool {
 	switch {
 	case e.crash == nil || !e.crash.isMemoryRefused():
 		return e.outOfMemory
-	case traced: // A single huge allocation in the client produces the same error.
+	case traced:
+		// An allocation failed. If client code was running, the cause may be one huge allocation rather than the number
+		// of states, so report an ordinary crash.
 		return !e.inClient
 	}
 	// An allocation failed, and without tracing we cannot tell whether the client is to blame. A large search would be

@@ -120,7 +120,8 @@ func (r *receiver) Read(p []byte) (n int, err error) {
 			continue
 		}
 
-		if r.payload, err = base64.StdEncoding.AppendDecode(nil, encoded); err != nil { // Newlines are ignored.
+		// The base64 decoder ignores the newline at the end of the line.
+		if r.payload, err = base64.StdEncoding.AppendDecode(nil, encoded); err != nil {
 			return 0, err
 		}
 		r.ended = len(r.payload) == 0

@@ -30,7 +30,7 @@ var ErrProcess = errors.New("a worker process failed")
 // A process is the parent's handle to a worker process. It starts and restarts the worker as needed.
 type process struct {
 	argv     []string
-	ctx      context.Context // dismisses the worker once it is done
+	ctx      context.Context // when ctx is done, the worker is asked to exit
 	cmd      *exec.Cmd       // nil unless the process is running
 	jobs     *gob.Encoder
 	readEnd  *os.File       // read end of the worker's combined stdout and stderr
@@ -208,7 +208,7 @@ func (p *process) wait() *os.ProcessState {
 // stop shuts down the process if it is running. p may be nil.
 func (p *process) stop() {
 	if p != nil && p.cmd != nil {
-		p.pipe.print = nil // The job is over.
+		p.pipe.print = nil // The job is over, so discard any further output.
 		p.dismiss()
 		p.wait()
 	}

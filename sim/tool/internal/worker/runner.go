@@ -146,7 +146,7 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result, err error) 
 	r.local.Watch = r.watch
 	r.local.OnStep = func(step int64, at trace.Time) {
 		if ctx := r.Adapter.Interrupt; ctx != nil && ctx.Err() != nil {
-			panic(host.Interrupted) // The function deferred above returns it.
+			panic(host.Interrupted) // The function deferred above recovers this panic and returns it as an error.
 		}
 		current = stepStart{step, at}
 		if r.onStep != nil {

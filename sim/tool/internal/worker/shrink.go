@@ -55,7 +55,7 @@ func (r *Runner) Shrink(f *replay.File, known spec.Known, budget int64, report f
 
 // shrinkHere does the work of Shrink in this process.
 func (r *Runner) shrinkHere(f *replay.File, known spec.Known, budget int64, report func(ShrinkProgress) bool) error {
-	var runErr error // stops the search
+	var runErr error // the first error from a candidate run; it stops the search
 	crashes := 0
 	run := func(name string, src choice.Source, stepsMax int64) shrink.Outcome {
 		// Allow one extra step, which a run needs to detect that it has finished.
@@ -63,7 +63,8 @@ func (r *Runner) shrinkHere(f *replay.File, known spec.Known, budget int64, repo
 		c.Spec = scenario.With(f.Spec, name)
 		res, err := r.runHere(f.Seed, c)
 		runErr = cmp.Or(runErr, err)
-		if res.Crashed() && res.Symptom != adapter.SiteDeadlock { // A deadlock is noticed immediately.
+		// CrashesMax limits failures that are slow to detect. A deadlock is detected immediately, so it does not count.
+		if res.Crashed() && res.Symptom != adapter.SiteDeadlock {
 			crashes++
 		}
 		late := property.OfHistory(res.Property) // History violations are detected only after the run ends.

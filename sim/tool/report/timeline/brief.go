@@ -65,11 +65,11 @@ func (r *Recorder) isInHandshake(e *Event) bool {
 
 // setBriefs sets Event.Brief for the numbered events.
 func (r *Recorder) setBriefs() {
-	var up []connKey // dialed, and neither closed nor ended
+	var up []connKey // the connections that were dialed and have not yet closed or ended
 	for n := 1; n <= r.index.count; n++ {
 		e := r.event(n)
 		if e.Kind == kindWant {
-			e.Brief = "by now, the client should have acted" // The explanation says how.
+			e.Brief = "by now, the client should have acted" // Run.Explanation describes the missing action.
 			continue
 		}
 
@@ -88,7 +88,7 @@ func (r *Recorder) setBriefs() {
 			}
 		}
 		if brief.Frame == wire.OpAcquire && (brief.Kind != trace.FrameWritten || r.hasCallersTerms(e)) {
-			brief.Lease = 0 // The sentence then omits the wait too.
+			brief.Lease = 0 // If Lease is 0, String omits both the lease and the wait.
 		}
 		e.Brief = r.abridge(brief.String())
 	}

@@ -167,8 +167,8 @@ func (x *causeIndex) causes(e *trace.Event, c *Connection, sent int) []int {
 		return []int{sent, x.get(partialFrame, e.Client, uint64(e.Conn))}
 	case trace.ReplyWritten:
 		commit := x.commit(e)
-		if held := x.get(reordering, e.Client, uint64(commit)); held > 0 && x.inStep(fault) == 0 {
-			return []int{commit, held}
+		if delayedBy := x.get(reordering, e.Client, uint64(commit)); delayedBy > 0 && x.inStep(fault) == 0 {
+			return []int{commit, delayedBy}
 		}
 		return []int{cmp.Or(x.inStep(commit), x.stepInput), x.inStep(fault)}
 	case trace.AcquireQueued, trace.AcquireDenied, trace.AcquireRegranted, trace.LockGranted:

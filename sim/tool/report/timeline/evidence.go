@@ -153,7 +153,8 @@ func isInput(e *trace.Event) bool {
 		trace.ClientCrashed:
 		return true
 	}
-	return e.Kind == trace.FaultInjected && e.Client != trace.None && e.Jump != 0 // Clock jumps notify the client.
+	// A wall-clock jump is an input too, because the simulator notifies the client of it.
+	return e.Kind == trace.FaultInjected && e.Client != trace.None && e.Jump != 0
 }
 
 // lastOfStep returns the number of the last event up to and including the given step, or 0.
@@ -238,7 +239,7 @@ func (r *Recorder) fateOf(call int) []int {
 // token, operation, connection, key, client.
 func (r *Recorder) findRelated(e *Event, f *trace.Failure) int {
 	switch {
-	case f.Call != 0: // The note is about this call, whatever kind of event the failure's ID names.
+	case f.Call != 0: // The failure names the call that its first note is about, so ignore f.Related.
 		return r.findCall(e.N, f.Clients[0], f.Call)
 	case f.RelatedEvent != nil:
 		return r.findLast(r.index.count, func(o *trace.Event) bool { return sameEvent(o, f.RelatedEvent) })
@@ -252,7 +253,7 @@ func (r *Recorder) findRelated(e *Event, f *trace.Failure) int {
 			return false // A leader check is unrelated to any lock.
 		}
 		if e.raw.Kind == trace.OutcomeReached && o.Kind.OfFrame() && !f.Omission && !r.isRequestOf(o, e) {
-			return false // A note about an outcome can only mean that call's own request.
+			return false // A note about a call's outcome cannot refer to another call's request.
 		}
 		return o.Kind == f.Related
 	}
@@ -318,7 +319,7 @@ func (r *Recorder) historyEvidence(res *sim.Result) (evidence []Evidence, explan
 	h := r.History()
 	violations := checker.Check(h).Violations
 	found := slices.IndexFunc(violations, func(v checker.Finding) bool { return v.Property == res.Property })
-	if found < 0 { // The history is invalid.
+	if found < 0 { // The checker rejected the history as invalid, so there is no violation to cite.
 		return r.plainEvidence(res), res.Evidence
 	}
 	checked := violations[found]

@@ -296,7 +296,9 @@ func (r *Recorder) contextStart(cited []*Event, waits []wait, f *trace.Failure) 
 
 	from := r.lastOfStep(first.Step-1) + 1
 	for _, e := range cited {
-		if !e.lifecycles.implicated() { // Lifecycles may have ended long ago; their waits are handled below.
+		// Skip the events of implicated acquires and grants, which may have ended long ago. The next loop covers their
+		// calls and requests that were still waiting at the violation.
+		if !e.lifecycles.implicated() {
 			from = min(from, e.N)
 		}
 	}
@@ -315,7 +317,9 @@ func (r *Recorder) contextStart(cited []*Event, waits []wait, f *trace.Failure) 
 // was for. first and last are the first and the last event of the evidence.
 func isInViolatingStep(e, first, last *Event) bool {
 	if e.raw.Kind == trace.OutcomeReached && first.raw.Kind == trace.OutcomeReached {
-		return false // A lost connection ends many calls, but each is checked independently.
+		// Omit other calls' outcomes. A lost connection ends many calls in one step, but each outcome is checked
+		// independently.
+		return false
 	}
 	reaction := e.raw.Kind.OfClient() || e.raw.Kind == trace.Nothing // Synthetic events have no trace kind.
 	sameStep := e.Step == first.Step || e.Step == last.Step && last.Kind == kindWant
@@ -378,7 +382,8 @@ func markFaultsInStep(events []*Event, waits []wait) {
 	for _, e := range events {
 		altered := e.raw.Kind == trace.ReplyWritten && (len(e.raw.Data) > 0 || e.raw.Frame == wire.OpNone)
 		isFault := e.raw.Kind == trace.FaultInjected || altered
-		ofNemesis := e.Connection == 0 && e.raw.Fault.Row().Per == fault.Turn // It may share a step by chance.
+		// A nemesis fault in the same step may be unrelated, so do not mark it as a cause.
+		ofNemesis := e.Connection == 0 && e.raw.Fault.Row().Per == fault.Turn
 		hit := affected[target{e.Step, e.Connection}] || affected[target{e.Step, 0}] && requested[e.Connection]
 		if isFault && hit && !ofNemesis {
 			e.Causal = true

@@ -43,7 +43,7 @@ type Recorder struct {
 	index      causeIndex
 	lifecycles lifecycleIndex
 	result     sim.Result
-	injected   fault.Set // according to the events
+	injected   fault.Set // the faults seen in events; replaces Result.Injected if the run crashes
 
 	conns   map[connKey]int // indices into timeline.Connections
 	keys    map[int16]bool  // the keys that occur in events
@@ -106,7 +106,9 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 		if e.Fault != fault.None {
 			r.injected[e.Fault] = true
 		}
-		if e.Kind != trace.BytesInFlight { // It only settles the fate of messages, and is never printed.
+		// Count only the events that --trace prints. BytesInFlight just tells us which messages were still in flight at
+		// the end of the run.
+		if e.Kind != trace.BytesInFlight {
 			r.timeline.traced++
 		}
 		if e.Step <= r.lastStep {
@@ -385,7 +387,7 @@ func (r *Recorder) connection(e *trace.Event) *Connection {
 	}
 	c := &t.Connections[r.conns[key]]
 	if e.Kind == trace.DialStarted || e.Kind == trace.RequestRead || e.Kind == trace.ReplyWritten {
-		c.Node = hostName(e.Node) // an excerpt may lack the dial
+		c.Node = hostName(e.Node) // The node's reads and writes count too, because an excerpt may lack the dial.
 	}
 	return c
 }

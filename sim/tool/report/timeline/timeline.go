@@ -49,8 +49,8 @@ type Timeline struct {
 	Evidence    []Evidence
 	Stacks      []Stacks // empty unless the caller adds them
 
-	Result sim.Result // of the run
-	IsLong bool       // the run has over 200 numbered events, so only those that seem related to its failure are shown
+	Result sim.Result
+	IsLong bool // the run has over 200 numbered events, so only those that seem related to its failure are shown
 
 	keys   []string // see trace.Header.Keys
 	traced int      // number of events in the run's trace, including those that Events lacks
@@ -161,7 +161,7 @@ type Event struct {
 
 	Causes []int `json:"causes,omitempty"` // numbers of the events that directly caused this one
 	Causal bool  `json:"causal,omitempty"` // whether this event or log line helps explain the failure
-	Shown  bool  `json:"shown,omitempty"`  // whether the text shows it, and the page opens with it
+	Shown  bool  `json:"shown,omitempty"`  // whether the text and the HTML page show the event by default
 
 	isEvidence bool
 	lifecycles lifecycles

@@ -20,7 +20,7 @@ type window struct {
 	earlier []stamped // older events, with most details dropped
 	recent  []stamped // all events from at least the last StepsMax steps
 
-	failureStep int64 // step in which the failure is expected; its details are kept in earlier too
+	failureStep int64 // step in which the failure is expected; slide keeps all of this step's events
 }
 
 // stamped is a trace event tagged with the sequence numbers of the calls and returns that it added to the history.
