@@ -25,6 +25,9 @@ func examples(t *testing.T) (all []example) {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
 		for paragraph := range strings.SplitSeq(string(text), "\n\n") {
+			if strings.HasPrefix(paragraph, "#") {
+				continue
+			}
 			m := exampleSyntax.FindStringSubmatch(paragraph)
 			require.NotNil(t, m, "%s: not an example as testdata/README.md describes it:\n%s", file, paragraph)
 			script := strings.Join(strings.Fields(m[3]), " ")
