@@ -3,7 +3,6 @@ package readme
 import (
 	"flag"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -52,8 +51,7 @@ func TestDelve(t *testing.T) {
 	if !*delve {
 		t.Skip("slow: builds Delve and an unoptimized ticketsim; .ci/selftest runs it with -delve")
 	}
-	repo := filepath.Join(t.TempDir(), "ticketing")
-	require.NoError(t, os.CopyFS(repo, os.DirFS("../..")))
+	repo := newCopy(t)
 	bin := t.TempDir()
 	t.Setenv("GOBIN", bin)
 	t.Setenv("PATH", bin+string(os.PathListSeparator)+os.Getenv("PATH"))
@@ -91,10 +89,10 @@ func TestDelve(t *testing.T) {
 
 	// With the README's bug, the debugger stops once at the failing step of the shrunk run, and nowhere else.
 	mustRun(t, repo, plantBug)
-	debug = "dlv debug ./cmd/ticketsim -- run " + shrinkArgs(t, readFile(t, readmeFile))
+	debug = "dlv debug ./cmd/ticketsim -- " + regexp.MustCompile(`run \d+ --shrink`).FindString(readFile(t, readmeFile))
 	plain := strings.Replace(debug, "dlv debug ./cmd/ticketsim --", "go run ./cmd/ticketsim", 1)
 	report, _ := shell(repo, plain).Output() // The run fails.
-	step := regexp.MustCompile(`\n> *(\d+) [^\n]* ends: timed-out`).FindSubmatch(report)
+	step := regexp.MustCompile(`\n> *(\d+) [^\n]* ends: not-sent`).FindSubmatch(report)
 	require.NotNil(t, step, "%s", report)
 	out = session(debug, "break cluster.beginStep if step == "+string(step[1])+"\ncontinue\ncontinue\n")
 	require.Equal(t, 1, strings.Count(out, "[Breakpoint 1]"), out)

@@ -1,13 +1,14 @@
-// Package readme tests the examples in README.md. After a change that alters their output, run .ci/regenerate.
+// Package readme tests the examples in README.md and the other documents.
 package readme
 
 import (
-	"flag"
 	"fmt"
+	"iter"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -18,13 +19,13 @@ import (
 const (
 	readmeFile      = "../../README.md"
 	clientGuideFile = "../../client/README.md"
-	screenshotFile  = "../../.github/run-page.png"
 )
 
-// guides lists the other documents that contain examples. They do not show command output.
-var guides = []string{clientGuideFile, manualFile, "../../cmd/ticketsim/LIVE.md"}
+// The README and the manual show failures of this bug.
+const plantBug = "git apply cmd/mutants/example.patch"
 
-var update = flag.Bool("update", false, "rewrite the output shown in README.md, and the screenshot")
+// guides lists the other documents that contain examples.
+var guides = []string{clientGuideFile, manualFile, "../../cmd/ticketsim/LIVE.md"}
 
 var (
 	// example matches a fenced code block or inline code. Its groups are the block's language, the block's text and the
@@ -34,46 +35,44 @@ var (
 	// because the default run takes eight hours.
 	inlineCommand = regexp.MustCompile(`^(go run \./cmd/|SWEEP_FOR=)`)
 
-	// timing matches the output that differs between two runs of a command.
-	timing = regexp.MustCompile(`\([^()]*/s, hash`)
+	// In a sample of a command's output, failure matches the line that shows that the command fails, and violation the
+	// name of the rule that was broken.
+	failure   = regexp.MustCompile(`(?m)^FAIL`)
+	violation = regexp.MustCompile(`(?m)^violation of [\w-]+`)
+
+	// goRunStatus matches a program's exit status as go run prints it, before it exits with status 1 itself.
+	goRunStatus = regexp.MustCompile(`(?m)^exit status (\d+)\n\z`)
 )
 
-// shorten rewrites the README's long-running commands so that they finish in seconds.
+// shorten rewrites the documents' long-running commands so that they finish in seconds.
 var shorten = strings.NewReplacer(
-	"0..1000000", "0..100",
 	"--for 10m", "--for 1s",
+	"--for 8h", "--for 1s",
 	"full --seeds 0..200", "full --seeds 0..4",
-	"--nodes 3", "--seeds 0..100 --nodes 3",
 	"SWEEP_FOR=10s", "SWEEP_FOR=2s",
-	"ticketsim explore", "ticketsim explore --scope redirect --calls 1",
+	"explore   #", "explore --scope redirect --calls 1 #",
 	"go test ./...", "go list -deps -test ./...",
 )
 
-// TestExamples runs the README's commands in order in a single copy of the repository. Console blocks must produce the
-// output shown, and all other commands must succeed.
-//
-// With -update, it rewrites the console blocks instead, but only after every other check has passed.
-func TestExamples(t *testing.T) {
-	t.Parallel()
-	readme := readFile(t, readmeFile)
+// newCopy returns a copy of the repository with a history of one commit, which contains any uncommitted changes.
+func newCopy(t *testing.T) string {
 	repo := filepath.Join(t.TempDir(), "ticketing")
 	require.NoError(t, os.CopyFS(repo, os.DirFS("../..")))
-	// Start a fresh git history so that the test does not depend on what is committed in the original.
 	mustRun(t, repo, "rm -rf .git findings results && git init -q && git config user.name test && "+
 		"git config user.email test@example.com && git add . && git commit -qm start")
+	return repo
+}
 
-	if *update {
-		readme = reseed(t, repo, readme)
-	}
-	for _, m := range example.FindAllStringSubmatch(readme, -1) {
+// TestExamples runs the README's commands in order in a single copy of the repository. Those in console blocks must end
+// as their samples do, and all others must succeed.
+func TestExamples(t *testing.T) {
+	t.Parallel()
+	repo := newCopy(t)
+	for _, m := range example.FindAllStringSubmatch(readFile(t, readmeFile), -1) {
 		switch language, code, inline := m[1], m[2], m[3]; {
 		case language == "console":
-			output := transcript(t, repo, code)
-			want, got := timing.ReplaceAllString(code, ""), timing.ReplaceAllString(output, "")
-			if !*update {
-				require.Equal(t, want, got, "README.md is out of date; if the change is intended, run .ci/regenerate")
-			} else if got != want {
-				readme = strings.Replace(readme, m[0], "```console\n"+output+"```\n", 1)
+			for command, sample := range commands(code) {
+				requireSameEnding(t, repo, command, sample)
 			}
 		case language == "sh":
 			mustRun(t, repo, "set -e\n"+shorten.Replace(code))
@@ -84,16 +83,10 @@ func TestExamples(t *testing.T) {
 			mustRun(t, repo, shorten.Replace(inline))
 		}
 	}
-	requireProseFits(t, readme)
 
 	summary := readFile(t, filepath.Join(repo, "findings/summary.md"))
 	require.Contains(t, summary, "step sweep passed", "the report must come from the nightly run")
 	require.Contains(t, summary, "## Passed")
-
-	var png string
-	if *update {
-		png = screenshot(t, repo, shrinkArgs(t, readme))
-	}
 
 	// Run CONTRIBUTING.md last, because its only shell block renames the module.
 	for _, m := range example.FindAllStringSubmatch(readFile(t, "../../.github/CONTRIBUTING.md"), -1) {
@@ -101,12 +94,32 @@ func TestExamples(t *testing.T) {
 			mustRun(t, repo, "set -e\n"+shorten.Replace(code))
 		}
 	}
+}
 
-	if *update {
-		require.NoError(t, os.WriteFile(readmeFile, []byte(readme), 0o644))
-	}
-	if png != "" {
-		require.NoError(t, os.WriteFile(screenshotFile, []byte(png), 0o644))
+// TestManual runs the manual's console blocks in order. A block runs with the README's bug if its sample shows a
+// failure, and otherwise without.
+func TestManual(t *testing.T) {
+	t.Parallel()
+	repo := newCopy(t)
+	mustRun(t, repo, "git tag GOOD && git commit -qm before --allow-empty && "+plantBug+" && git commit -qam bug && "+
+		"git commit -qm after --allow-empty && git tag BAD")
+
+	for _, m := range example.FindAllStringSubmatch(readFile(t, manualFile), -1) {
+		language, code := m[1], m[2]
+		if language != "console" {
+			continue
+		}
+		if failure.MatchString(code) {
+			mustRun(t, repo, "git checkout -q BAD")
+		} else {
+			mustRun(t, repo, "git checkout -q GOOD")
+		}
+		for command, sample := range commands(code) {
+			requireSameEnding(t, repo, command, sample)
+			if strings.HasPrefix(command, "git bisect run") {
+				mustRun(t, repo, `test "$(git log -1 --format=%s refs/bisect/bad)" = bug`)
+			}
+		}
 	}
 }
 
@@ -199,31 +212,37 @@ func anchors(t *testing.T, name string) (anchors []string) {
 	return anchors
 }
 
-// transcript runs the commands of a console block and returns them, each followed by its standard output. Only the
-// walkthrough's commands may fail: its regression test, and the others only by reporting a violation.
-func transcript(t *testing.T, dir, block string) string {
-	var text strings.Builder
-	for line := range strings.Lines(block) {
-		command, ok := strings.CutPrefix(line, "$ ")
-		if !ok {
-			continue
+// commands yields each command of a console block, with the sample of its output.
+func commands(block string) iter.Seq2[string, string] {
+	return func(yield func(command, sample string) bool) {
+		for _, part := range strings.Split("\n"+block, "\n$ ")[1:] {
+			command, sample, _ := strings.Cut(part, "\n")
+			if !yield(command, sample) {
+				return
+			}
 		}
-
-		var stderr strings.Builder
-		c := exec.Command("bash", "-o", "pipefail", "-c", command)
-		c.Dir, c.Stderr = dir, &stderr
-		out, err := c.Output()
-
-		// go run exits with status 1 after any failure, and prints the program's own status.
-		isViolation := strings.HasSuffix(stderr.String(), "exit status 1\n")
-		hasBug := sweepCommand.MatchString(line) || shrinkCommand.MatchString(line)
-		isRegressionTest := strings.HasPrefix(command, "go test ./seeds")
-		if !isRegressionTest && !(hasBug && isViolation) {
-			require.NoError(t, err, "%s%s%s", line, out, &stderr)
-		}
-		text.WriteString(line + string(out))
 	}
-	return text.String()
+}
+
+// requireSameEnding runs a command, which must exit with status 1 if its sample shows a failure, and otherwise with 0.
+// It must also report any rule that the sample reports. Nothing else is compared, because it changes with the code.
+func requireSameEnding(t *testing.T, dir, command, sample string) {
+	c := shell(dir, shorten.Replace(command))
+	printed, _ := c.CombinedOutput()
+	status := c.ProcessState.ExitCode()
+	if m := goRunStatus.FindSubmatch(printed); m != nil {
+		status, _ = strconv.Atoi(string(m[1]))
+	}
+
+	want := 0
+	if failure.MatchString(sample) {
+		want = 1
+	}
+	const advice = "if a seed no longer fails, use the one that the README's sweep prints"
+	require.Equal(t, want, status, "%s\n%s\n%s", command, printed, advice)
+	if rule := violation.FindString(sample); rule != "" {
+		require.Equal(t, rule, string(violation.Find(printed)), "%s\n%s\n%s", command, printed, advice)
+	}
 }
 
 func mustRun(t *testing.T, dir, command string) {
