@@ -16,8 +16,7 @@ import (
 // A Checker checks a trace against the rules for clients and the assumptions about the server, one event at a time.
 // Once its buffers have grown to fit a run, it allocates only to report a violation. It is not safe for concurrent use.
 //
-// The "state" struct tags explain why CopyFrom or AppendState may omit a field; see package state. The tag "unused"
-// means only that the model checker does not need the field.
+// The "state" struct tags explain why CopyFrom or AppendState may omit a field; see package state.
 type Checker struct {
 	config  facts.Config  `state:"config"`
 	options demux.Options `state:"config"` // the core's options; valid only if policy is set

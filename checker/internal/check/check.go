@@ -29,7 +29,7 @@ type Collector struct {
 	Score    Score            `state:"report" only:"Exercised Unobservable Evaluations"`
 
 	// ServerAtFault is true if the server broke an assumption, on purpose or not.
-	ServerAtFault bool `state:"unexplored: no scope has a faulty server"`
+	ServerAtFault bool `state:"unexplored: no scope's server breaks an assumption"`
 }
 
 // A View is the input to a check: the current event and the facts about the client just before that event.
@@ -192,7 +192,8 @@ func (v *View) addCircumstances(i rule.Invariant, f *trace.Failure) {
 		return
 	}
 
-	if !f.Omission { // An omission concerns an earlier event, not the current one.
+	// These notes describe the current event, which is irrelevant if the client failed to react to an earlier one.
+	if !f.Omission {
 		closed, request := v.DescribeClose(v.Event)
 		f.Notes = slices.Concat(f.Notes, v.DescribeAttribution(v.Event), v.DescribeSplit(v.Event), closed)
 		f.Request = request

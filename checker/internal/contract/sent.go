@@ -55,7 +55,8 @@ func checkNotSent(v *check.View) {
 		return
 	}
 	if v.Event.Outcome != trace.NotSent && (call.Stage == facts.Answered && !call.Lost || mayMistakeFrame(v)) {
-		failMismatch(v, rule.NotSent.Set()) // The client apparently mistook another frame for a denial.
+		// The call reports a denial that its request did not get, so the client has apparently misread a frame.
+		failMismatch(v, rule.NotSent.Set())
 		return
 	}
 
@@ -214,7 +215,7 @@ func (k *unwritten) checkAcquireWithoutCall(v *check.View) {
 	switch {
 	case returned == nil:
 		failUnknownAcquire(v)
-	case returned.mayAppear: // The call made no claim that this request contradicts.
+	case returned.mayAppear: // The call is tainted, or its outcome did not rule out a later write.
 	case returned.leftAt.Step != 0:
 		if v.Conn != nil && v.Precedes(returned.leftAt, v.Conn.DialedAt) {
 			v.Fail(rule.Cancel, facts.RefOfKind(trace.CancelCalled),

@@ -144,7 +144,8 @@ func (c *Client) advance(reading trace.Time) (slept trace.Time) {
 // cannot act on a reading that it never saw: after a jump forward and another back, none of its timers has fired.
 func (c *Client) recordJump(e *trace.Event) {
 	before := e.Local - e.Jump
-	if c.Step == 1 { // The client may have read its clock at startup, which produces no event.
+	if c.Step == 1 {
+		// The client may have read its clock at startup, which produces no event, so assume that it saw the old time.
 		c.advance(before)
 	}
 	c.recordTimeConnected(before)

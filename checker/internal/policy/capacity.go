@@ -90,7 +90,7 @@ func checkAcquireFits(v View, call *facts.Call) {
 // isOver reports whether one more call could put the core over the given limit; see loadOf.
 func isOver(v View, release bool, limit int) bool {
 	if len(v.Calls)+len(v.Requests) < limit {
-		return false // Fast path: both kinds combined are under the limit.
+		return false // Fast path: loadOf cannot exceed the total number of calls and requests.
 	}
 	return loadOf(v, release) >= limit
 }

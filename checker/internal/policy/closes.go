@@ -15,7 +15,7 @@ import (
 // A reason describes what the end of a connection means for the next dial. The zero reason means "unknown".
 type reason struct {
 	backoff    backoff
-	timeout    bool // a dial, write or reply timed out, so Close moves on to the next node (rule shut-down)
+	timeout    bool // a dial, write or reply timed out; during Close, the core then changes nodes (rule shut-down)
 	slowDial   bool // the dial timeout doubles (rule deadline)
 	sparesNode bool // the core returns to the node, and no backoff grows (rule proven)
 }

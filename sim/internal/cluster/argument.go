@@ -20,7 +20,7 @@ import (
 // spoilArgument replaces the key, lease or wait of v's acquire with one that the wire cannot carry. e and in are the
 // results of beginAcquire.
 func (w *workload) spoilArgument(v *caller, e *trace.Event, in *adapter.Input) {
-	const badLease, badWait = 0, 1 // If the draw below is 2 or 3, the key is spoiled.
+	const badLease, badWait = 0, 1 // Any other draw spoils the key, as do these two if they do not apply.
 	traits := &w.p.Traits
 	cancelIsOff := traits.Cancel && !w.enabled(fault.Cancel) // The client can cancel, but this run must not.
 	switch drawn := w.choose("caller.which-argument", 4); {

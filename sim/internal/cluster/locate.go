@@ -53,7 +53,7 @@ type Locator struct {
 	next   Preemption                      // the target location if aimed, else the last point visited
 	aimed  bool                            // preempt at next's location instead of counting points
 	points int                             // the drawn distance, in preemption points
-	passed map[adapter.PreemptionPoint]int // visits per point; an empty Caller counts all callers
+	passed map[adapter.PreemptionPoint]int // visits per point; an empty Caller totals all calling functions
 	total  int                             // number of points visited
 	drawAt int                             // index in Draws of this distance's first draw
 }

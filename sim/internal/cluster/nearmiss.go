@@ -43,7 +43,9 @@ func (b *byzantine) nearNumber(n uint64) uint64 {
 		return n - 1
 	case 2: // wrong byte order
 		return bits.ReverseBytes64(n)
-	case 3: // The highest byte is usually 0, so this puts a line feed at the start of the field on the wire.
+	case 3:
+		// Turn the field's first byte, usually 0, into a line feed, which a careless parser takes for the end of the
+		// frame.
 		return n ^ lineFeed<<56
 	}
 	// Flip one bit, usually at the boundary of a narrower integer type.

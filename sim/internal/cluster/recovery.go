@@ -182,7 +182,8 @@ func (w *workload) keepForRecovery(v *caller, forgotten bool) (next *caller) {
 		return v
 	case t.kept == keptMax:
 		return v
-	case forgotten && t.forgot: // Keep only one forgotten grant, to leave capacity for failed releases.
+	case forgotten && t.forgot:
+		// Keep only one forgotten grant, so that the rest of the keptMax grants can be ones whose release failed.
 		return v
 	case !forgotten && !w.p.Traits.RepeatedRelease:
 		return v

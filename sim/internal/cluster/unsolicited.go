@@ -41,7 +41,7 @@ func (b *byzantine) unsolicited03(f fault.Fault) {
 	case b.draws(fault.ByzantineOwnGrant) && b.forgeOwnGrant():
 		f = fault.ByzantineOwnGrant
 	case kind == holdersToken && l.Held:
-		b.forged.Token = l.Token // Releasing this token would free a lock that is in use.
+		b.forged.Token = l.Token // Tempt the client to release this token, which would free a lock that is in use.
 	case kind == earlierToken && hasIssuedTokens:
 		// Using a recent token covers many cases. The real grant may be in flight, held or abandoned, or its release
 		// may be queued or in progress.

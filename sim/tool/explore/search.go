@@ -96,7 +96,8 @@ func (s *search) summarize(workers []*worker) Report {
 	default:
 		sum.Limit = LimitNone
 	}
-	if sum.Exhausted() { // Every worker covered all initial states, so any worker's root will do.
+	if sum.Exhausted() {
+		// Every worker covered all initial states, so all their roots have the same count of milestones.
 		sum.GoalReached = int(workers[0].root.mark.milestones) == len(s.goal)
 		sum.Unevaluated = unevaluated(s.checks, &sum)
 	}

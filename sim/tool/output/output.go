@@ -47,7 +47,7 @@ func Write(name string, render func(io.Writer) error) error {
 		return nil
 	}
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
-		err = errno // Drop the name of any temporary file.
+		err = errno // The rest of err may name a temporary file, which means nothing to the user.
 	}
 	return &fs.PathError{Op: "write", Path: name, Err: err}
 }

@@ -258,7 +258,7 @@ func (x *search) failsFile(res *sim.Result) bool {
 	switch {
 	case !x.file.Fails(): // The file records a passing run, so any failure counts.
 		return true
-	case Untestable(res) != nil: // Do not mistake an untestable driver for a fixed bug.
+	case Untestable(res) != nil: // Otherwise a driver that cannot be tested would pass, as if it were fixed.
 		return true
 	}
 	return x.file.Expects(*res)

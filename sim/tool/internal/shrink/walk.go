@@ -107,7 +107,8 @@ func (s *search) nextAttempt(w *walker) (scenario string, stepsMax int64) {
 	}
 	w.src.Source, w.src.allowsAll = &w.branch, false
 	w.src.names = s.nextNames(w.src.names[:0], w.near.active)
-	if len(w.src.names) < len(w.near.active) { // With fewer kinds of fault, a longer run can cost less.
+	if len(w.src.names) < len(w.near.active) {
+		// size.cost charges for each kind of fault, so a run with fewer kinds can be longer and still be the best.
 		stepsMax = s.size.cost() * 3 / 2
 	}
 
@@ -147,7 +148,7 @@ func (s *search) nextNames(names, active []string) []string {
 	switch s.below(8) {
 	case 0, 1, 2:
 		return append(names, active...)
-	case 3, 4: // The most recent events are the likeliest cause.
+	case 3, 4: // active begins with the most recent events, which are the likeliest cause.
 		return append(names, active[:s.below(len(active)+1)]...)
 	case 5: // A different fault from the original run may be enough on its own.
 		active = s.original

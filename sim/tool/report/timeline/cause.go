@@ -62,7 +62,7 @@ const (
 	reordering   // the fault that reordered the commit or reply for event number id
 	lastFree     // the lock with key id was freed
 	lastPause    // the process paused, crashed or had its clock set; id is the node's index plus 1, or 0 for a client
-	lastConnEnd  // connection id of the client was closed or ended; id 0 stands for any
+	lastConnEnd  // one of the client's connections was closed or ended; id is the connection, or 0 for any
 	unusedHint   // the client got a leader hint and has not dialed since
 	partialFrame // the client received the start of a frame on connection id, but not yet its end
 )

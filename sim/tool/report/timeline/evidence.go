@@ -196,7 +196,9 @@ func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
 // sameEvent reports whether a and b are the same event of a run.
 func sameEvent(a, b *trace.Event) bool {
 	same := a.Step == b.Step && a.Kind == b.Kind && a.Client == b.Client && a.Conn == b.Conn && a.Offset == b.Offset
-	if a.Kind == trace.FrameWritten { // The offset identifies the frame; the Recorder may have cleared Op.
+	if a.Kind == trace.FrameWritten {
+		// The offset identifies the frame. Ignore Op, which the Recorder clears if it attributes a release to an
+		// orphan.
 		return same
 	}
 	return same && a.Op == b.Op && a.Token == b.Token && a.Outcome == b.Outcome

@@ -82,7 +82,9 @@ func (r *Recorder) markLog(res *sim.Result) {
 	}
 
 	lastStep := res.Step
-	if res.Failure != nil && res.Failure.QuotesLog { // Skip the crash dump, which would crowd out earlier lines.
+	if res.Failure != nil && res.Failure.QuotesLog {
+		// The failure already quotes the end of the log. Skip the last step, whose crash dump would crowd out earlier
+		// lines.
 		lastStep--
 	}
 	lines := r.timeline.Select(func(e *Event) bool {

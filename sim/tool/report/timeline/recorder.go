@@ -138,7 +138,9 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 			r.observeStamped(e)
 		case known && e.isArrival():
 			r.trackArrival(&e.Event, r.connection(&e.Event))
-		default: // Index omitted events too, because they may reuse the ID of a call that we keep.
+		default:
+			// Index omitted events too. If an omitted call reuses the ID of a call that we keep, its events must not be
+			// attributed to that call.
 			r.lifecycles.add(&e.Event)
 		}
 	}
