@@ -28,7 +28,9 @@ func newReleaseTracker() releaseTracker {
 
 // abandoned reports whether Close abandoned a required release. Call it only after Close returns.
 func (t *releaseTracker) abandoned() bool {
-	return len(t.promised)+len(t.failed) > 0 || (t.orphans || t.unsure) && t.reported
+	// The lane may have released a grant that a caller failed to release.
+	failed := len(t.failed) > 0 && !t.orphans
+	return failed || len(t.promised) > 0 || (t.orphans || t.unsure) && t.reported
 }
 
 // step updates the tracker with one step of the core.
