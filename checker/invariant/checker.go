@@ -145,7 +145,7 @@ func (c *Checker) observeClient(cl *client, e *trace.Event) {
 	}
 
 	cl.contract.Observe(v)
-	if c.policy {
+	if c.policyApplies(cl) {
 		cl.policy.Observe(policy.View{View: v, Options: &c.options})
 	}
 	v.Record(e)
@@ -153,7 +153,7 @@ func (c *Checker) observeClient(cl *client, e *trace.Event) {
 	switch {
 	case e.Kind == trace.StepEnded && !v.HasSlack():
 		cl.contract.CheckReactions(v)
-		if c.policy {
+		if c.policyApplies(cl) {
 			cl.policy.CheckStep(policy.View{View: v, Options: &c.options})
 		}
 	case e.Kind == trace.ClientCrashed || e.Kind == trace.ClientStopped:
@@ -161,9 +161,11 @@ func (c *Checker) observeClient(cl *client, e *trace.Event) {
 	}
 }
 
+func (c *Checker) policyApplies(cl *client) bool { return c.policy && !cl.view.HadTwins }
+
 func (c *Checker) checkTimers(cl *client) {
 	cl.contract.CheckTimers(&cl.view)
-	if c.policy {
+	if c.policyApplies(cl) {
 		cl.policy.CheckTimers(policy.View{View: &cl.view, Options: &c.options})
 	}
 }
@@ -223,7 +225,7 @@ func (c *Checker) AppendState(now trace.Time, readings [trace.MaxClients]trace.T
 		e = cl.view.Encoder(readings[i], e.Dst)
 		e.Facts()
 		cl.contract.Encode(&e)
-		if c.policy {
+		if c.policyApplies(cl) {
 			cl.policy.Encode(&e, &c.options)
 		}
 	}

@@ -22,8 +22,8 @@
 //
 // A pass proves nothing about:
 //
-//   - situations that did not occur or in which the trace was ambiguous. The [Score] counts the cases that were
-//     evaluated.
+//   - situations that did not occur or in which the trace was ambiguous, such as most of what follows twins (see
+//     client/PROTOCOL.md). The [Score] counts the cases that were evaluated.
 //   - whether the history is linearizable (see package checker), or whether the client's policy is a good one.
 //   - whether the vendor's server behaves like our model.
 //

@@ -100,11 +100,7 @@ func TestFailureListsEveryRuleItViolates(t *testing.T) {
 		"[ready], acquire, cancel, not-sent, write A op=0, sent A":                         "not-sent cancel",
 		"[ready], read L, step, read E word=not_active, hang up, step, dial conn=2 at=9ms": "notice backoff",
 	} {
-		var ids []string
-		for i := range play(t, script).Failures()[0].Rules.All {
-			ids = append(ids, i.String())
-		}
-		require.Equal(t, want, strings.Join(ids, " "), script)
+		require.Equal(t, want, ids(play(t, script).Failures()[0].Rules), script)
 	}
 }
 
@@ -139,7 +135,9 @@ func TestEvaluationsNeedAChanceToFail(t *testing.T) {
 	const (
 		overtaken = "Sockets Slack=10ms: [ready], acquire, preempt, write A, block, step, sent A, unblock, step, " +
 			"read T at=20ms"
-		moved = "read M, hang up, step, dial conn=3 node=1"
+		moved  = "read M, hang up, step, dial conn=3 node=1"
+		denied = ", [second], read T owner=2, timed-out op=6"
+		late   = ", [second], cancel op=6, indeterminate op=6, read A owner=2 token=8, write R token=8"
 	)
 	for _, test := range []struct {
 		why, script string
@@ -155,6 +153,11 @@ func TestEvaluationsNeedAChanceToFail(t *testing.T) {
 
 		{"the client keeps a connection after L", "[sent], read L", rule.Notice, 1},
 		{"it may have closed that for a timeout", "[sent], read L at=2s", rule.Notice, 0},
+
+		{"the client returns T", "[held]" + denied, rule.Values, 1},
+		{"after twins, it may fail the call instead", "[had twins]" + denied, rule.Values, 0},
+		{"the client releases a late grant", "[held]" + late, rule.Orphan, 2},
+		{"after twins, it may drop the grant", "[had twins]" + late, rule.Orphan, 0},
 	} {
 		c := play(t, test.script)
 		require.Empty(t, broken(c), test.why)

@@ -69,6 +69,40 @@ func TestEveryInvariantHasExamples(t *testing.T) {
 	}
 }
 
+// Replays every example as if the client had had twins, to see which rules are still enforced.
+func TestRulesDespiteTwins(t *testing.T) {
+	var counted, violated rule.Set
+	for _, example := range examples(t) {
+		config, all := parse(t, example.script)
+		c := New()
+		c.Reset(config)
+		for i := range all {
+			c.clients[0].view.HadTwins = true // A crash clears it.
+			c.Observe(&all[i])
+		}
+		if example.broken == "" {
+			require.Empty(t, c.Failures(), example.why)
+			counted |= c.Score().Exercised
+		}
+		for _, f := range c.Failures() {
+			violated |= rule.SetOf(f.Property)
+		}
+	}
+
+	require.Equal(t, "notice lane prompt justified-close", ids(rule.OfContract&^violated))
+	require.Empty(t, ids(rule.OfPolicy&violated))
+	require.Empty(t, ids(counted&^violated), "a rule that cannot fail must not count as exercised")
+}
+
+// ids returns the IDs of the rules, separated by spaces.
+func ids(rules rule.Set) string {
+	var all []string
+	for i := range rules.All {
+		all = append(all, i.String())
+	}
+	return strings.Join(all, " ")
+}
+
 func TestReferenceListsEveryPhrase(t *testing.T) {
 	reference, err := os.ReadFile("testdata/README.md")
 	require.NoError(t, err)

@@ -25,9 +25,8 @@
 //	disturbance.go  defines when a call is undisturbed
 //	harm.go         the client does not fail or delay a call, or close its connection, without reason
 //
-// When two inputs race, the client may act as if either came first, but it must react to one of them. If the trace does
-// not show which call a request belongs to, the checks skip that request. Little coverage is lost, since a sweep
-// produces thousands of unambiguous cases.
+// When two inputs race, the client may act as if either came first, but it must react to one of them. Once the trace
+// cannot show whether a release is a caller's or the client's own, only the checks in twins.go apply to that client.
 //
 // Do not fix a false alarm by adding a special case. Either the check assumes too much and should be relaxed, or the
 // list in disturbance.go is incomplete.
@@ -62,72 +61,42 @@ type Checks struct {
 // Observe checks one client event. The order of the checks matters because a report highlights the first failure. If
 // two checks can detect the same mistake, the more specific one runs first.
 func (k *Checks) Observe(v *check.View) {
-	d := &k.disturbance
-	d.update(v)
+	k.disturbance.update(v)
+	k.observeDespiteTwins(v)
+	if !v.HadTwins {
+		k.observeUntilTwins(v)
+	}
+	k.disturbance.record(v)
+}
 
-	switch v.Event.Kind {
-	case trace.OutcomeReached:
-		checkReturnsOnce(v)
-		if v.Call != nil {
-			checkResult(v, d)
-			checkClaimAboutSending(v)
-			checkCommitted(v, d)
-			checkFailure(v, d)
-			checkGrantTerms(v)
-			checkGrantNotReleased(v)
-			checkRecovers(v)
-			countReturn(v)
-		}
-	case trace.FrameWritten:
-		checkWellFormed(v)
-		checkNoResend(v)
-		checkAcquireWanted(v)
-		checkTerms(v)
-		checkRelease(v)
-	case trace.DialStarted:
-		checkAddress(v, &k.hint)
-		checkNoDialAfterClose(v)
-	case trace.ConnClosed:
+func (k *Checks) observeUntilTwins(v *check.View) {
+	d := &k.disturbance
+	switch kind := v.Event.Kind; {
+	case kind == trace.OutcomeReached && v.Call != nil:
+		checkFailure(v, d)
+	case kind == trace.ConnClosed:
 		checkNeedlessClose(v, d)
-		countClose(v)
-	case trace.ReplyRead:
+	case kind == trace.ReplyRead:
 		countKept(v, d)
 	}
-	k.unwritten.observe(v)
 	k.orphans.observe(v, d)
 	k.racedGrant.observe(v, &k.orphans)
-	// As an optimization, the remaining checks skip routine events unless there is a new disturbance.
 	if d.fresh || !v.IsRoutine() {
-		k.cancels.observe(v)
 		k.hint.observe(v, d)
 		k.pause.observe(v, d)
-		k.pace.observe(v)
 		k.search.observe(v)
-		k.inactivity.observe(v)
 		k.delay.observe(v, d)
 	}
-
-	d.record(v)
 }
 
 // CheckReactions reports required actions that the client failed to take within its slack.
 func (k *Checks) CheckReactions(v *check.View) {
-	checkCallsReact(v)
-	checkFatalFrames(v)
-	k.cancels.check(v)
-	checkShutDown(v)
-	k.orphans.check(v)
-	k.racedGrant.check(v)
-	k.delay.check(v, &k.disturbance)
-}
-
-// CheckTimers reports operations that the client should have timed out by now.
-func (k *Checks) CheckTimers(v *check.View) {
-	checkStalls(v)
-	checkCallsEnd(v)
-	checkCloseEnds(v)
-	checkLeavesFrozenNode(v)
-	k.inactivity.check(v)
+	k.checkReactionsDespiteTwins(v)
+	if !v.HadTwins {
+		k.orphans.check(v)
+		k.racedGrant.check(v)
+		k.delay.check(v, &k.disturbance)
+	}
 }
 
 // CopyFrom copies src into k, reusing k's buffers.

@@ -212,7 +212,7 @@ func checkReleaseCommitted(v *check.View, d *disturbance) {
 		// A client that sent only one release is exempt, because it cannot know that someone else freed the lock.
 		v.Fail(rule.Committed, facts.RefOfKind(trace.LockFreed),
 			"the lease did not expire: an earlier release from this client freed the lock")
-	case cause == trace.CauseResent && d.isUndisturbed(v, call) && !call.Repeated && !g.Orphaned && g.Sends == 1:
+	case cause == trace.CauseResent && d.isUndisturbed(v, call) && !call.Repeated && g.Sends == 1:
 		v.Fail(rule.Committed, call.Called, "no earlier release can have freed the lock: this one was sent once")
 	}
 }

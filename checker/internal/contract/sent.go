@@ -41,7 +41,7 @@ func claimsNotSent(v *check.View) bool {
 }
 
 // mayShareRequest reports whether the current call's request may belong to another release of the same grant.
-func mayShareRequest(v *check.View) bool { return v.Call.Repeated || v.IsShared(v.Call) }
+func mayShareRequest(v *check.View) bool { return v.Call.Repeated || v.Call.Shared }
 
 // checkNotSent verifies a call's claim that its request was not sent. If the write is still pending,
 // unwritten.checkWithdrawn verifies the claim later.
