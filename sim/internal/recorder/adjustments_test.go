@@ -104,10 +104,18 @@ func TestAdjustments(t *testing.T) {
 			held + "write R release write N not-found": checker.NotFoundWhileHeld,
 			"acquire A write granted R rival":          checker.Overlap,
 		},
-		"a reply that may answer the client's own release": {
-			held + "release not-sent write rival release write R released":   passes,
-			held + "release not-sent write R rival release write R released": checker.DoubleRelease,
-			held + "write rival release write R released":                    checker.Overlap,
+		"a grant that was read twice": {
+			held + "release not-sent A write rival release write R released": passes,
+			held + "A rival release write R released":                        checker.Overlap,
+			held + "A write R rival release write N not-found":               checker.Overlap,
+			held + "A acquire granted":                                       checker.TokenUnique,
+			held + "release write N not-found A":                             checker.NotFoundWhileHeld,
+
+			// Only the rule holder catches this client, which frees the lock while no other caller wants it.
+			held + "A write R release write N not-found": passes,
+
+			// One write carries the client's release and a caller's. The reply to the first reaches a later call.
+			held + "release not-sent A release write write N not-found release write R released": passes,
 		},
 		"the lease": {
 			"acquire A granted-1s ... rival": passes,
