@@ -123,9 +123,9 @@ func (p *process) checkShutdown(which closeCall, err error) {
 	switch {
 	case err != nil && !errors.Is(err, client.ErrUnreleased):
 		p.fail("Close returns an error that matches neither ErrUnreleased nor the error of its context", which, err)
-	case err == nil && p.monitor.tracker.abandoned():
+	case err == nil && p.monitor.abandoned:
 		p.fail("Close does not say that a release was left undone", which)
-	case err != nil && !p.monitor.tracker.abandoned():
+	case err != nil && !p.monitor.abandoned:
 		p.fail("Close reports a release as undone, although none is", which, err)
 	case p.isBodyRunning() && (err == nil || time.Since(p.closeCalled) < p.closeGrace):
 		p.fail("Close neither waits for the function of a Do nor reports it", which, err)

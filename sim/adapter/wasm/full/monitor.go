@@ -40,10 +40,10 @@ type monitor struct {
 	releases map[demux.OpID]grantID  // grants whose releases are pending in the core
 	granted  map[grantID]bool        // grants given to callers that have not yet received a release reply
 
-	opened  bool // a connection has opened
-	closing bool // the core received InputClose
-	tracker releaseTracker
-	stats   statsLog
+	opened    bool // a connection has opened
+	closing   bool // the core received InputClose
+	abandoned bool // the core ended Close with a nonzero Effect.Unreleased, which the policy checks verify
+	stats     statsLog
 }
 
 // A connState tracks one of the core's connections.
@@ -89,7 +89,6 @@ func newMonitor(env *guest.Env) *monitor {
 		acquires: map[demux.OpID]*acquire{},
 		releases: map[demux.OpID]grantID{},
 		granted:  map[grantID]bool{},
-		tracker:  newReleaseTracker(),
 	}
 	m.alarm = time.AfterFunc(0, func() {
 		if now := time.Now(); !m.due.IsZero() && !now.Before(m.due) {
@@ -105,7 +104,6 @@ func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, eff
 	if problem := m.checkInput(in); problem != "" {
 		fail(m.env, adapter.PropertyIOLoop, problem, describeInput(in))
 	}
-	m.tracker.step(core, in, effects)
 	for i := range effects {
 		m.noteEffect(&effects[i])
 	}
@@ -227,6 +225,7 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 			m.writes = append(m.writes, checksum(piece))
 		}
 	case demux.EffectComplete:
+		m.abandoned = m.abandoned || e.Unreleased > 0
 		if a := m.acquires[e.Op]; a != nil {
 			a.result = result{Effect: *e, contextDone: a.ctx.Err() != nil, closing: m.closing}
 			if e.Outcome == demux.Granted {
