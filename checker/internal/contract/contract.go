@@ -61,16 +61,13 @@ type Checks struct {
 // Observe checks one client event. The order of the checks matters because a report highlights the first failure. If
 // two checks can detect the same mistake, the more specific one runs first.
 func (k *Checks) Observe(v *check.View) {
-	k.disturbance.update(v)
-	k.observeDespiteTwins(v)
-	if !v.HadTwins {
-		k.observeUntilTwins(v)
-	}
-	k.disturbance.record(v)
-}
-
-func (k *Checks) observeUntilTwins(v *check.View) {
 	d := &k.disturbance
+	d.update(v)
+	k.observeDespiteTwins(v, d)
+	if v.HadTwins {
+		return
+	}
+
 	switch kind := v.Event.Kind; {
 	case kind == trace.OutcomeReached && v.Call != nil:
 		checkFailure(v, d)
@@ -87,6 +84,7 @@ func (k *Checks) observeUntilTwins(v *check.View) {
 		k.search.observe(v)
 		k.delay.observe(v, d)
 	}
+	d.record(v)
 }
 
 // CheckReactions reports required actions that the client failed to take within its slack.

@@ -11,8 +11,7 @@ import (
 // qualifies if it skips tainted calls, such as the caller's twin. A check does not qualify if it needs to know what is
 // in the release lane, or that a call is undisturbed. Package policy, which tracks the lane throughout, does not run.
 
-func (k *Checks) observeDespiteTwins(v *check.View) {
-	d := &k.disturbance
+func (k *Checks) observeDespiteTwins(v *check.View, d *disturbance) {
 	switch v.Event.Kind {
 	case trace.OutcomeReached:
 		checkReturnsOnce(v)
