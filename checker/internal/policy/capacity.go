@@ -62,7 +62,7 @@ func (k *capacity) observe(v View) {
 
 // endStep verifies that the core did not accept a call beyond its capacity.
 func (k *capacity) endStep(v View) {
-	if call := v.FindCall(k.full); call != nil && !call.Release && !call.Tainted {
+	if call := v.FindCall(k.full); call != nil && !call.Release {
 		checkAcquireFits(v, call)
 	}
 	k.full = 0

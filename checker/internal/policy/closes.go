@@ -78,7 +78,7 @@ func (k *Checks) knownReason(v View) reason {
 	// The core may handle a timer before an input or Close, and may give up an unused connection before its timeout.
 	racesWithTimer := mayMissInput(v) || v.Shutdown.CalledAt.Step == v.Step
 	isUnused := k.closing.reason.timeout && !isInUse(v, &k.lane)
-	if v.Conn.Tainted || hasStopped(v) || racesWithTimer || isUnused {
+	if hasStopped(v) || racesWithTimer || isUnused {
 		return reason{}
 	}
 	return k.closing.reason
