@@ -48,6 +48,8 @@ var (
 	probeNoResendLateWrote            = probe.New("no-resend/late-wrote")
 	probeNotSentSettled               = probe.New("not-sent/settled")
 	probeCancelBetweenTries           = probe.New("cancel/between-tries")
+	probeCancelGraceAnswered          = probe.New("cancel-grace/answered")
+	probeCancelGraceOver              = probe.New("cancel-grace/over")
 	probeOrphanQueued                 = probe.New("orphan/queued")
 	probeOrphanLateGrant              = probe.New("orphan/late-grant")
 	probeLaneTwice                    = probe.New("lane/twice")
@@ -86,6 +88,7 @@ var (
 	probeHeartbeatAnswered            = probe.New("heartbeat/answered")
 	probeHeartbeatNoAnswer            = probe.New("heartbeat/no-answer")
 	probeWrongSecretEveryNode         = probe.New("wrong-secret/every-node")
+	probeOrderAcquiresHeldBack        = probe.New("order/acquires-held-back")
 	probeOrderWriteFull               = probe.New("order/write-full")
 	probeOwnCapacityAcquires          = probe.New("own-capacity/acquires")
 	probeOwnCapacityReleases          = probe.New("own-capacity/releases")
@@ -168,6 +171,8 @@ func (m *Machine) countTimeout(c *conn, reason Reason) {
 	switch {
 	case reason == ReasonStall:
 		m.count(probeDeadlineStall)
+	case reason == ReasonCancel:
+		m.count(probeCancelGraceOver)
 	case c.state == dialing:
 		m.count(probeDeadlineDial)
 	case c.phase != checking:

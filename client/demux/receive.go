@@ -115,8 +115,9 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 	m.prove(c)
 
 	r := m.pending.reqs.at(slot)
-	if m.shuttingDown {
-		// Do not hand out grants during shutdown, which may finish before the caller can release them.
+	if r.endCause != CauseNone {
+		// The call was waiting only for its write. Do not hand out a grant that its caller has cancelled, or during
+		// shutdown, which may finish before the caller can release it.
 		m.keep(slot)
 	}
 	if r.kept() {
@@ -128,6 +129,7 @@ func (m *Machine) handleAcquireReply(c *conn, reply *wire.Message) {
 			m.lane.add(m, r.key, reply.Token)
 		}
 		m.pending.drop(slot)
+		m.trimGraces(c)
 		return
 	}
 

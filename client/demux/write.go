@@ -10,7 +10,8 @@ import "ticketing/client/wire"
 // register-first).
 //
 // While the connection is not ready, flush writes only the digest and leader checks (rule handshake). As an exception,
-// it sends releases to a node that is slow but still answering requests (rule overdue).
+// it sends releases to a node that is slow but still answering requests (rule overdue). It also sends only releases
+// during a grace, because closing the connection would make a new acquire Indeterminate (rule cancel-grace).
 func (m *Machine) flush() {
 	c := m.current()
 	if c == nil || c.state != open || c.writing {
@@ -27,8 +28,11 @@ func (m *Machine) flush() {
 		c.checkBy = after(m.now, Time(m.opts.Grace))
 	case !m.hasQueued():
 		return
-	case m.worksDespiteCheck(c) && (m.pending.queue.len(releases) > 0 || m.lane.queued > 0):
-		// The leader check is still outstanding, but the node is answering requests. Send releases only.
+	case m.worksDespiteCheck(c), c.phase == ready && len(c.graces) > 0:
+		if m.pending.queue.len(releases) == 0 && m.lane.queued == 0 {
+			m.count(probeOrderAcquiresHeldBack)
+			return
+		}
 		c.buf = c.buf[:0]
 		if m.appendLane(c) {
 			m.appendQueuedReleases(c)
@@ -162,9 +166,9 @@ func (m *Machine) frameSent(c *conn, slot int32) bool {
 	case c.state == open:
 		r.stage = sent
 
-		// If the acquire became overdue or shutdown began during the write, we put off failing the call. Now that we
-		// know the request was sent, report Indeterminate.
-		if r.side == acquires && (r.overdue || m.shuttingDown) {
+		// If the acquire became overdue, was cancelled or met shutdown during the write, we put off failing the call.
+		// Now that we know the request was sent, report Indeterminate.
+		if r.side == acquires && (r.overdue || r.endCause != CauseNone) {
 			m.keep(slot)
 		}
 	case r.endCause != CauseNone:
