@@ -32,6 +32,17 @@ func clientPair(tb testing.TB, s *clienttest.Server) pair {
 	}
 }
 
+func doPair(tb testing.TB, s *clienttest.Server) pair {
+	o := s.ClientOptions()
+	o.Dial = nil
+	c := start(tb, o)
+	ctx := tb.Context() // can be cancelled, like a signal's context
+	return func(caller int) error {
+		_, err := c.Do(ctx, strconv.Itoa(caller), minute, nothing)
+		return err
+	}
+}
+
 // simple is a naive client that serves as a baseline: a mutex, a map of waiters, and one write per request.
 type simple struct {
 	mu      sync.Mutex
@@ -105,7 +116,7 @@ func BenchmarkPairs(b *testing.B) {
 	for _, c := range []struct {
 		name string
 		new  func(testing.TB, *clienttest.Server) pair
-	}{{"client", clientPair}, {"simple", simplePair}} {
+	}{{"client", clientPair}, {"do", doPair}, {"simple", simplePair}} {
 		for _, callers := range []int{1, 64} {
 			b.Run(fmt.Sprintf("%s/callers=%d", c.name, callers), func(b *testing.B) {
 				s := clienttest.New(clienttest.Options{TCP: true})

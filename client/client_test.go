@@ -49,6 +49,7 @@ func inBubble(t *testing.T, change func(o *client.Options),
 		// The tests rely on these timeouts, whatever the defaults are.
 		o.Grace, o.ReplyStall, o.WriteStall = 500*time.Millisecond, 3*time.Second, 5*time.Second
 		o.DialTimeout, o.ConnectTimeout, o.CloseGrace = 2*time.Second, 10*time.Second, time.Second
+		o.CancelGrace = 250 * time.Millisecond
 		if change != nil {
 			change(&o)
 		}
@@ -169,13 +170,14 @@ func TestContext(t *testing.T) {
 		require.False(t, ok)
 		require.NoError(t, soon.Err())
 
-		// Cancelling an acquire that was already sent closes its connection.
+		// Cancelling an acquire that stays queued closes its connection.
 		later, cancelLater := context.WithCancel(context.Background())
 		time.AfterFunc(time.Second, cancelLater)
 		_, _, err = c.Acquire(later, "key", minute)
 		require.ErrorIs(t, err, client.ErrIndeterminate)
 		require.ErrorIs(t, err, context.Canceled)
 		require.EqualValues(t, 1, c.Stats().Dials)
+		time.Sleep(time.Second)
 		ending, err := g.Release(done) // a done context does not prevent a release
 		require.NoError(t, err)
 		require.Equal(t, client.Released, ending)

@@ -17,7 +17,8 @@ import (
 )
 
 // defaults holds the default options. Tests derive their bounds from it instead of repeating its values.
-var defaults, _ = demux.Options{}.WithDefaults() // The only error is that it has no address.
+// The only error is that it has no address.
+var defaults, _ = demux.Options{CancelGrace: demux.DefaultCancelGrace}.WithDefaults()
 
 // backoffs returns the most time that the backoffs after n consecutive failures can take.
 func backoffs(b demux.Backoff, n int) (total time.Duration) {

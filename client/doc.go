@@ -1,15 +1,16 @@
 // Package client acquires and releases exclusive, leased locks from a Ticketing service. To run a function while
 // holding a lock:
 //
+//	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+//	defer stop()
 //	c, err := client.New(client.Options{Addrs: []string{"a:5225", "b:5225"}, Secret: secret, TLS: config})
 //	...
+//	defer c.Close(ctx)
+//
 //	o := client.AcquireOptions{Wait: time.Second, Lease: 10 * time.Second}
-//	ending, err := c.Do(ctx, "ledger", o, func(ctx context.Context, g *client.Grant) error {
+//	_, err = c.Do(ctx, "ledger", o, func(ctx context.Context, g *client.Grant) error {
 //		return ledger.Write(ctx, g.Token(), change)
 //	})
-//	if ending == client.Lost || ending == client.Gone {
-//		// The lease may have expired while the function ran, even if err is nil.
-//	}
 //
 // [Client.Do] acquires the lock, calls the function and releases the lock. To perform these steps separately, use
 // [Client.Acquire] and [Grant.Release]. All calls on a Client share one connection.
@@ -24,10 +25,12 @@
 //	         ErrIndeterminate  possibly sent, but no reply arrived   see below; retrying a release is safe
 //	Release  Released          the lock is free                      nothing
 //	         Lost, Gone        the lease had expired, or may have    check any work that was not fenced
+//	Do       ErrHeld           the lock was held for the whole wait  retry later
+//	         ErrLeaseExpired   the function may have run unlocked    check any work that was not fenced
 //
 // Use errors.Is to test for these outcomes. An error matches only the outcome of the call that returned it, even if the
-// context was cancelled with another call's error as the cause. The exception is Do, which returns its function's error
-// unchanged.
+// context was cancelled with another call's error as the cause. The exception is Do, whose error also matches its
+// function's error.
 //
 // # Time
 //
@@ -47,43 +50,29 @@
 // A lease cannot be renewed, because the protocol has no such request. Locks are not reentrant either: acquiring a key
 // that you hold waits for your own grant to end, like any other caller.
 //
-// Nothing interrupts your work when a lease expires, and Do returns no error for it. Only the [Ending] tells you. For a
-// long job, either choose a lease that outlasts it, which is also how long a crash blocks everyone else, or divide the
-// job into steps that each acquire the lock. Another caller may get the lock between two steps.
+// For a long job, either choose a lease that outlasts it, which is also how long a crash blocks everyone else, or
+// divide the job into steps that each acquire the lock. Another caller may get the lock between two steps.
 //
 // # Safety
 //
 //   - Send the fencing token, [Grant.Token], with every write, and have the resource reject any token lower than the
 //     highest it has seen. A paused process may believe it still holds a lock that has since passed to someone else.
-//     Checking a clock does not help, because the pause can come right after the check. This is why the client does not
-//     expose an expiry time.
+//     Checking a clock does not help, because the pause can come right after the check. The deadline that Do gives its
+//     function says when to stop, not that the lock is held until then: the lease began before the grant arrived.
 //   - After ErrIndeterminate, do not assume that you hold the lock, or that it is free. The protocol has no way to ask
 //     what happened to a request. You can acquire again but may have to wait for a lease to expire, so prefer short
 //     leases.
-//   - Bound the wait with AcquireOptions.Wait or a context deadline instead of cancelling. To cancel an acquire that
-//     was already sent, the protocol requires the client to close the connection. Every other in-flight acquire then
-//     fails with ErrIndeterminate, and a lock that was just granted to the cancelled call or to one of the others stays
-//     held for its whole lease. Also, if every call is cancelled before its reply is overdue, the client never detects
-//     a broken node.
 //
-// # Stopping at a signal
+// # Cancelling
 //
-// Do not pass the context of [os/signal.NotifyContext] to Acquire or Do. When replicas stop together, the holder's
-// release often hands the lock to a replica that is just cancelling. Nobody can then get the lock until that lease
-// expires, and Close reports no error. Call [Client.Close] instead, which releases a grant that arrives within
-// Options.CloseGrace:
+// A cancelled acquire returns immediately, and the client releases a grant that arrives within Options.CancelGrace. If
+// Close is called during that time, the client waits up to Options.CloseGrace instead.
 //
-//	func runUntilSignal(ctx context.Context, c *client.Client, work func(context.Context, uint64) error) error {
-//		ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
-//		defer stop()
-//		context.AfterFunc(ctx, func() { c.Close(context.Background()) }) // ends a waiting acquire safely
-//
-//		o := client.AcquireOptions{Wait: time.Minute, Lease: time.Minute}
-//		_, err := c.Do(context.WithoutCancel(ctx), "ledger", o, func(_ context.Context, g *client.Grant) error {
-//			return work(ctx, g.Token()) // must return within Options.CloseGrace once ctx is done
-//		})
-//		return errors.Join(err, c.Close(context.Background())) // do not exit before Close has returned
-//	}
+// If the acquire stays queued, the protocol can withdraw it only by closing the shared connection. New acquires wait
+// for the grace to end, the client's other queued acquires fail with ErrIndeterminate, and a grant that crosses the
+// close stays held until its lease expires. A client whose calls are all cancelled also never detects a broken node.
+// Where cancellation is routine, as with the contexts of HTTP requests, pass [context.WithoutCancel] with a timeout
+// instead. A deadline has none of these costs once the request is sent.
 //
 // # Implementation
 //

@@ -45,6 +45,11 @@ var (
 	ErrConnection = errors.New("connection failed")
 )
 
+// ErrLeaseExpired means that [Client.Do] ran its function, but the lease may have expired before the function finished,
+// so someone else may have held the lock meanwhile. Check any work that was not protected by the fencing token. It is
+// also the cause of the function's context at its deadline. Do wraps this error, so test for it with errors.Is.
+var ErrLeaseExpired = errors.New("the lease may have expired while the function ran")
+
 // ErrUnreleased means that [Client.Close] gave up on a release, either because no reply arrived or because a function
 // passed to [Client.Do] did not return in time. Close wraps this error, so test for it with errors.Is.
 var ErrUnreleased = errors.New("a release did not finish, so its lock may be held until its lease ends")
@@ -148,7 +153,7 @@ func contextError(ctx context.Context) error {
 var ownErrors = []error{
 	ErrBusy, ErrNotSent, ErrIndeterminate, ErrHeld,
 	ErrFull, ErrClosed, ErrAuthFailed, ErrNoLeader, ErrNotConfigured, ErrConnection,
-	ErrUnreleased,
+	ErrLeaseExpired, ErrUnreleased,
 }
 
 // A contextCause wraps a context's cause, which may be an error from another Client call. The wrapper hides this

@@ -46,6 +46,10 @@ var nodeFailures = []struct {
 		notSent + "timed out: the connection to n1:1 failed: the node closed it without a challenge; does it need TLS?",
 		client.ErrConnection},
 	{silent, nil, notSent + "timed out: n1:1 has not sent a challenge; does it need TLS?", client.ErrConnection},
+	{sends("nonce"), nil, notSent + "timed out: n1:1 has sent bytes that are not a complete wire 0.3 challenge",
+		client.ErrConnection},
+	{func(c net.Conn) { io.WriteString(c, "nonce") }, nil, notSent + "timed out: the connection to n1:1 failed: " +
+		"the node closed it after bytes that are not a complete wire 0.3 challenge", client.ErrConnection},
 	{sends("SSH-2.0-server\r\n"), nil, notSent + "timed out: " + invalidReply, client.ErrConnection},
 
 	{afterDigest(silent), nil, notSent + "timed out: n1:1 has not completed the handshake", client.ErrConnection},
@@ -265,7 +269,9 @@ var failures = []struct {
 		[]error{context.Canceled, io.EOF},
 		func(h *held) error {
 			h.server.Network.SetFaults(clienttest.Faults{CloseDelay: time.Second})
-			return h.client.Close(canceled)
+			ctx, cancel := context.WithCancelCause(background)
+			time.AfterFunc(time.Millisecond, func() { cancel(io.EOF) })
+			return h.client.Close(ctx)
 		}},
 }
 

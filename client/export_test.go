@@ -19,10 +19,13 @@ func (c *Client) CoreOptions(secret string) demux.Options {
 // IsKernelStream reports whether the client trusts the byte counts of a connection.
 func IsKernelStream(stream net.Conn) bool { return isKernelStream(stream) }
 
-// StepWallClock simulates the wall clock jumping by d after New. It relies on the layout of time.Time: when there is a
+// StepWallClock simulates the wall clock jumping by d after New.
+func (c *Client) StepWallClock(d time.Duration) { moveWallClock(&c.loop.origin, -d) }
+
+// moveWallClock adds d to the wall-clock reading of t only. It relies on the layout of time.Time: when there is a
 // monotonic reading, the first word holds the wall-clock seconds above 30 bits of nanoseconds.
-func (c *Client) StepWallClock(d time.Duration) {
-	*(*int64)(unsafe.Pointer(&c.loop.origin)) -= int64(d/time.Second) << 30
+func moveWallClock(t *time.Time, d time.Duration) {
+	*(*int64)(unsafe.Pointer(t)) += int64(d/time.Second) << 30
 }
 
 // Deadline returns the deadline of ctx on the clock of the core.
@@ -37,3 +40,9 @@ func (o *Options) Connect(ctx context.Context, addr string) (net.Conn, error) {
 
 // SetNetwork replaces the name service and the network behind the default dialer.
 func (o *Options) SetNetwork(n network) { o.network = n }
+
+// Suspend simulates a machine that sleeps for d while it holds g, so that only the wall clock advances.
+func (g *Grant) Suspend(d time.Duration) { moveWallClock(&g.asked, -d) }
+
+// Twin returns another Grant with g's key and token.
+func (g *Grant) Twin() *Grant { return &Grant{client: g.client, key: g.key, token: g.token} }

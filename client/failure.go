@@ -125,6 +125,8 @@ func (l *loop) fail(c *conn, why demux.Reason, leader []byte, network error) {
 		f.text += ": the node does not speak TLS"
 	case network == io.EOF && !c.received && l.tls == nil:
 		f.text += ": the node closed it without a challenge; does it need TLS?"
+	case network == io.EOF && c.lacksChallenge():
+		f.text += ": the node closed it after bytes that are not a complete wire 0.3 challenge"
 	case network == io.EOF:
 		f.text += ": the node closed it"
 	default:
@@ -213,6 +215,8 @@ func (c *conn) waitingFor() string {
 		return " has not completed the TLS handshake"
 	case !c.received && c.loop.tls == nil && !c.loop.hadHandshake: // a TLS server waits for the client to speak first
 		return " has not sent a challenge; does it need TLS?"
+	case c.lacksChallenge():
+		return " has sent bytes that are not a complete wire 0.3 challenge"
 	case !c.handshakeDone:
 		return " has not completed the handshake"
 	case c.writing:
@@ -220,6 +224,9 @@ func (c *conn) waitingFor() string {
 	}
 	return " has not answered"
 }
+
+// lacksChallenge reports whether the node has sent bytes, but no challenge for the client to answer.
+func (c *conn) lacksChallenge() bool { return c.received && c.writeBuf == nil }
 
 // shorten truncates s and replaces unprintable characters so that the result fits on one line. Some messages are very
 // long: a certificate error, for example, can list every name in the certificate.

@@ -22,7 +22,7 @@ var (
 	outcomes = []error{client.ErrBusy, client.ErrNotSent, client.ErrIndeterminate, client.ErrHeld}
 	reasons  = []error{client.ErrFull, client.ErrClosed, client.ErrAuthFailed, client.ErrNoLeader,
 		client.ErrNotConfigured, client.ErrConnection}
-	variables = slices.Concat(outcomes, reasons, []error{client.ErrUnreleased})
+	variables = slices.Concat(outcomes, reasons, []error{client.ErrLeaseExpired, client.ErrUnreleased})
 )
 
 // foreignErrors returns errors that describe some other call: each error variable of the package on its own, inside an
@@ -195,7 +195,7 @@ func TestContextCauseIsNotACloseResult(t *testing.T) {
 			acquire(t, c, "ledger")
 			s.Network.SetFaults(clienttest.Faults{CloseDelay: time.Second})
 			ctx, cancel := context.WithCancelCause(background)
-			cancel(cause)
+			time.AfterFunc(time.Millisecond, func() { cancel(cause) })
 
 			err := c.Close(ctx)
 			require.ErrorIs(t, err, context.Canceled)

@@ -178,6 +178,7 @@ func TestSlowClose(t *testing.T) {
 			time.AfterFunc(time.Millisecond, cancel)
 			_, _, err := c.Acquire(ctx, "held", minute)
 			require.ErrorIs(t, err, client.ErrIndeterminate)
+			time.Sleep(250 * time.Millisecond) // CancelGrace
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -150,7 +150,7 @@ func TestLateDial(t *testing.T) {
 		defer cancel()
 		_, _, err := c.Acquire(ctx, "key", minute)
 		require.ErrorIs(t, err, client.ErrNotSent)
-		require.ErrorIs(t, c.Close(ctx), context.DeadlineExceeded)
+		require.ErrorIs(t, c.Close(timeout(t, time.Millisecond)), context.DeadlineExceeded)
 		require.NotZero(t, c.Stats().Connections)
 		require.NoError(t, c.Close(context.Background()))
 		reading.Wait()
@@ -199,6 +199,7 @@ func TestErrorsWithWriteInFlight(t *testing.T) {
 	var slow atomic.Bool
 	change := func(o *client.Options) {
 		leaderOnly(o)
+		o.CancelGrace = time.Millisecond // ends before the slow write
 		dial := o.Dial
 		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			conn, err := dial(ctx, addr)

@@ -33,6 +33,7 @@ func (o *Options) check() error {
 		checkTimeout("DialTimeout", o.DialTimeout),
 		checkTimeout("DialTimeoutMax", o.DialTimeoutMax),
 		checkTimeout("WriteStall", o.WriteStall),
+		checkTimeout("CancelGrace", o.CancelGrace),
 		checkTimeout("CloseGrace", o.CloseGrace))
 }
 

@@ -11,6 +11,9 @@ import (
 
 // Faults configures the random faults of a Network. The int fields are probabilities, in thousandths, that apply to
 // each read or write by a client. The zero value injects nothing.
+//
+// Seed does not make a test repeatable, because the order of reads and writes depends on how goroutines are scheduled.
+// For that, use the simulator.
 type Faults struct {
 	Seed       uint64        // seeds the random choice of faults
 	DelayMax   time.Duration // maximum extra latency of a read or write
