@@ -93,6 +93,7 @@ var roles = map[string]role{
 	"ReplyStallMax":  {delaysCalls: true},
 	"Heartbeat":      {delaysCalls: true},
 	"DialTimeoutMax": {delaysCalls: true},
+	"CancelGrace":    {delaysCalls: true}, // It is a bound of its own.
 	"CloseGrace":     {delaysCalls: true},
 	"DialSpacing":    {delaysCalls: true},
 }

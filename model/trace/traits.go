@@ -99,15 +99,19 @@ type Traits struct {
 	// the leader takes this long to send every challenge. It is safe to underestimate this value. A client should
 	// declare more than the default only if its dial timeout grows between attempts.
 	SlowLeader Time
+	// CancelGrace is how long the client may wait for the reply to a cancelled acquire before it closes the connection.
+	// If the request is being written, the call may also take this long to return. It is safe to overestimate this
+	// value.
+	CancelGrace Time
 }
 
 // DefaultSlack is the default [Traits.Slack] for guests and drivers.
 const DefaultSlack = 100 * Millisecond
 
-// WithDefaults returns a copy of t with each zero bound, except Slack and Lane, set to its default.
+// WithDefaults returns a copy of t with each zero bound, except Slack, Lane and CancelGrace, set to its default.
 func (t Traits) WithDefaults() Traits {
 	t.ShortestTimeout = cmp.Or(t.ShortestTimeout, 500*Millisecond)
-	t.LongestTimeout = max(cmp.Or(t.LongestTimeout, 60*Second), t.ShortestTimeout)
+	t.LongestTimeout = max(cmp.Or(t.LongestTimeout, 60*Second), t.ShortestTimeout, t.CancelGrace)
 	t.Capacity = cmp.Or(t.Capacity, 1)
 	t.SlowLeader = cmp.Or(t.SlowLeader, t.ShortestTimeout/4)
 	return t

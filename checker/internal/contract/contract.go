@@ -14,6 +14,7 @@
 //
 //	returns.go    calls return
 //	closes.go     broken connections are closed
+//	cancels.go    a cancelled acquire is withdrawn
 //	shutdown.go   Close ends all calls and connections
 //	orphans.go    a grant that reaches no caller is released
 //	races.go      a grant that races with a cancellation or timeout is released, or its connection is closed
@@ -62,7 +63,7 @@ type Checks struct {
 // two checks can detect the same mistake, the more specific one runs first.
 func (k *Checks) Observe(v *check.View) {
 	d := &k.disturbance
-	d.update(v)
+	d.update(v, &k.cancels)
 	k.observeDespiteTwins(v, d)
 	if v.HadTwins {
 		return
@@ -111,6 +112,7 @@ func (k *Checks) CopyFrom(src *Checks) {
 func (k *Checks) Encode(e *facts.Encoder) {
 	k.disturbance.encode(e)
 	k.unwritten.encode(e)
+	k.cancels.encode(e)
 	k.orphans.encode(e)
 	k.racedGrant.encode(e)
 	k.hint.encode(e)

@@ -54,6 +54,7 @@ func (k *Checks) checkReactionsDespiteTwins(v *check.View) {
 
 // CheckTimers reports operations that the client should have timed out by now.
 func (k *Checks) CheckTimers(v *check.View) {
+	k.cancels.check(v)
 	checkStalls(v)
 	checkCallsEnd(v)
 	checkCloseEnds(v)

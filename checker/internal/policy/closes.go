@@ -39,9 +39,11 @@ func (k *Checks) findReasons(v View, conn *facts.Conn) {
 	allow(conn.Torn || e.Kind == trace.ConnEnded && v.Conn == conn, reason{backoff: lost})
 
 	// A caller withdraws its request. If a reply may be overdue, the trace does not show whether the core has noticed.
-	cancels := e.Kind == trace.CancelCalled && v.Call != nil && v.Call.WaitsOn(conn.ID)
-	allow(cancels, reason{backoff: own, sparesNode: !k.recheck.wasLate})
-	allow(cancels && (v.IsTimerDue() || k.recheck.wasLate && !isOverdue(v, conn)), reason{})
+	cancels := e.Kind == trace.CancelCalled && v.Call != nil && v.Call.WaitsOn(conn.ID) &&
+		(v.Call.Release || v.CancelGrace == 0)
+	withdraws := cancels || timer && k.graces.mayBeOver(v)
+	allow(withdraws, reason{backoff: own, sparesNode: !k.recheck.wasLate})
+	allow(cancels && v.IsTimerDue() || withdraws && k.recheck.wasLate && !isOverdue(v, conn), reason{})
 
 	// A time limit passes.
 	allow(timer && mayExpireInWrite(v, conn), reason{})
@@ -104,6 +106,11 @@ func checkClose(v View, k *Checks) {
 	switch user := userOf(v); {
 	case v.Shutdown.Called:
 		checkDrained(v, &k.lane)
+	case k.graces.firstCertain() != nil:
+		g := k.graces.firstCertain()
+		v.FailAll(rule.CancelGrace, rule.Causes.Set(), g.cancel,
+			"the acquire was cancelled only %s, and its reply may take %s", v.Ago(g.at),
+			check.Limit("CancelGrace", v.CancelGrace))
 	case !isInUse(v, &k.lane):
 	case v.Input.Conn == conn.ID:
 		v.Fail(rule.Causes, v.Input.EventRef, "%v does not justify closing the connection, and %s",

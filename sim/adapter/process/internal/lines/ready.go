@@ -62,6 +62,7 @@ func fieldsOf(t *trace.Traits) map[string]any {
 		"capacity":         &t.Capacity,
 		"lane":             &t.Lane,
 		"slow-leader":      &t.SlowLeader,
+		"cancel-grace":     &t.CancelGrace,
 		"build":            nil, // affects only the build hash, which covers the whole line
 	}
 }
