@@ -59,6 +59,7 @@ func longDurations(p *builder) {
 	o.DialTimeout = oneOf(p, "scenario.slow-dial", o.DialTimeout, hour)
 	o.WriteStall = oneOf(p, "scenario.slow-write", o.WriteStall, hour)
 	o.ConnectTimeout = oneOf(p, "scenario.slow-connect", o.ConnectTimeout, hour)
+	o.CancelGrace = oneOf(p, "scenario.slow-cancel", o.CancelGrace, hour)
 	o.CloseGrace = oneOf(p, "scenario.slow-close", o.CloseGrace, hour)
 	o.LaneTimeout = oneOf(p, "scenario.slow-lane", o.LaneTimeout, hour)
 	o.DialSpacing = oneOf(p, "scenario.slow-spacing", o.DialSpacing, hour)

@@ -56,6 +56,9 @@ var Scopes = [...]Scenario{
 	{Name: "overdue", draw: overdue,
 		Goal:  Goal{injected(fault.HoldReply), indeterminate, orphanReleased},
 		About: "Replies that are on time, overdue or too late, with a heartbeat on a waiter's connection."},
+	{Name: "cancel-grace", draw: cancelGrace,
+		Goal:  Goal{queued, indeterminate, orphanReleased},
+		About: "A cancelled acquire's reply arrives within its grace, after it or during Close; its write may be slow."},
 	{Name: "releases", draw: releases,
 		Goal:  Goal{injected(fault.JoinRelease), injected(fault.CancelRelease), injected(fault.DropReply), resent},
 		About: "Up to three calls share the release of one grant, and they are cancelled at any stage."},
@@ -351,6 +354,18 @@ func overdue(p *builder) {
 	p.Workload.Hold = window(0, 1200*ms)
 	p.Rates[fault.HoldReply] = enabled
 	p.Server.HoldReply = window(0, 3*time.Second) // outlasts a wait, the grace period and ReplyStall
+}
+
+func cancelGrace(p *builder) {
+	bounded(p, 2)
+	quickRedial(p)
+	closing(p)
+	p.Workload.Promises = 0
+	p.Core.CancelGrace = 250 * ms                   // shorter than the wait
+	p.Workload.Hold = window(0, 300*ms)             // ends before or after the grace
+	p.Net.StallMin, p.Net.StallMax = 400*ms, 400*ms // outlasts the grace
+	p.Rates[fault.Cancel] = enabled
+	once(p, fault.StallWrote)
 }
 
 func releases(p *builder) {
