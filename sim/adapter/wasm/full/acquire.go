@@ -52,6 +52,7 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	p.maybeCheckStats()
 
 	a := &acquire{process: p, key: key, options: p.drawDurations(wait, lease), called: time.Now()}
+	a.attempts.began = a.called
 	a.method = method(p.env.Choose("method", int(numMethods)))
 	a.retry = a.drawRetry()
 	a.span = span{key: key, onBegin: a.attemptBegan, onEnd: a.attemptEnded}
@@ -91,7 +92,7 @@ func (a *acquire) run(g *grant) (err error) {
 	case retryAcquire:
 		g.Grant, ok, err = a.retry.Acquire(a.ctx, a.client, a.key, a.options)
 	default:
-		return g.enter(a.ctx, func(fn body) (client.Ending, error) { return a.do(a.client, fn) })
+		return g.enter(a)
 	}
 	if ok != (g.Grant != nil) || ok && err != nil || errors.Is(err, client.ErrHeld) {
 		a.fail("Acquire returns none of its three documented results", g.Grant, ok, err)

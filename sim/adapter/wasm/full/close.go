@@ -97,13 +97,14 @@ func (p *process) closeWith(ctx context.Context) error {
 	// Several calls to Close can overlap, so number them to identify each one in failure reports.
 	p.closes++
 	which := p.closes
+	wasDone := ctx.Err() != nil // Close must then ignore ctx.
 	isLate := p.expectBy(ctx)
 	err := p.client.Close(ctx)
 	p.refusing()
-	if isLate() {
+	if isLate() && !wasDone {
 		p.fail("Close keeps waiting after its context is done", which)
 	}
-	if ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
+	if wasDone || ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
 		p.checkShutdown(which, err)
 	} else {
 		p.checkContextError(ctx, err)

@@ -26,6 +26,13 @@ type callContext struct {
 	context.Context
 	cancel  context.CancelFunc // does nothing if the context can never be done
 	expires bool               // Err reports a cancellation as an expired deadline
+	lag     time.Duration      // the context ends this long after the deadline that it announces
+}
+
+// Deadline implements [context.Context].
+func (c *callContext) Deadline() (time.Time, bool) {
+	deadline, ok := c.Context.Deadline()
+	return deadline.Add(-c.lag), ok
 }
 
 // Err implements [context.Context].
@@ -62,20 +69,31 @@ func (p *process) endAfter(c *callContext, delay time.Duration) (stop func()) {
 	}
 }
 
-// drawContext returns a context that ends like ctx, but often with a cause.
+// drawContext returns a context that ends like ctx, but often with a cause, or with a timer that fires late.
 func (p *process) drawContext(ctx context.Context) *callContext {
 	if ctx.Done() == nil && !p.oneIn("endable", 2) { // The client may take another path if ctx can never be done.
 		return &callContext{Context: ctx, cancel: func() {}}
 	}
-	if !p.oneIn("with-cause", 2) {
+	var cause error
+	if p.oneIn("with-cause", 2) {
+		cause = oneOf(p, "cause", causes[:]...)
+	}
+	var lag time.Duration
+	deadline, hasDeadline := ctx.Deadline()
+	if hasDeadline && p.oneIn("late-context", 2) {
+		lag = 100 * time.Millisecond
+	}
+	if cause == nil && lag == 0 {
 		ctx, cancel := context.WithCancel(ctx)
 		return &callContext{Context: ctx, cancel: cancel}
 	}
-	cause := oneOf(p, "cause", causes[:]...)
+
 	caused, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	stop := func() {}
-	if deadline, ok := ctx.Deadline(); ok {
-		caused, stop = context.WithDeadlineCause(caused, deadline, cause)
+	if hasDeadline {
+		caused, stop = context.WithDeadlineCause(caused, deadline.Add(lag), cause)
+		forget := context.AfterFunc(p.open, stop) // A late timer would count as a leak after Close.
+		context.AfterFunc(caused, func() { forget() })
 	}
 
 	forward := func() {
@@ -86,7 +104,7 @@ func (p *process) drawContext(ctx context.Context) *callContext {
 	}
 	forward()
 	context.AfterFunc(ctx, forward)
-	return &callContext{Context: caused, cancel: func() { cancel(cause) }}
+	return &callContext{Context: caused, cancel: func() { cancel(cause) }, lag: lag}
 }
 
 // expectBy starts watching an operation that must end as soon as ctx is done. Call isLate once, when the operation

@@ -94,6 +94,12 @@ func (p *process) checkReason(ctx context.Context, err error, r result, wasDone 
 		p.checkContextError(ctx, err)
 	}
 
+	// The context's own timer may not have fired yet.
+	deadline, ok := ctx.Deadline()
+	if ok && !r.at.Before(deadline) && ctx.Err() != context.Canceled && !errors.Is(err, context.DeadlineExceeded) {
+		p.fail("an error at the caller's deadline does not match context.DeadlineExceeded", err)
+	}
+
 	// Error.Reason holds only one reason, and Close replaces most others.
 	var want error
 	switch {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"time"
 
 	"ticketing/client"
 	"ticketing/client/demux"
@@ -47,38 +48,52 @@ type grant struct {
 
 	// leave ends the Do callback and waits for Do. It is nil unless the callback is running. Its second result is false
 	// if Do ended in a panic or runtime.Goexit instead of returning.
-	leave     func() (client.Ending, bool)
-	doSpan    span         // the release that Do makes
-	doContext *callContext // the context of the call to Do
-	bodyEnd   bodyEnd      // how the callback ends
+	leave      func() (client.Ending, bool)
+	releasedAt time.Time    // when the callback ended or Release was first called
+	doSpan     span         // the release that Do makes
+	doContext  *callContext // the context of the call to Do
+	bodyEnd    bodyEnd      // how the callback ends
 }
 
 func (g *grant) id() grantID { return grantID{g.Key(), g.Token()} }
 
-// enter starts a call to Do in the background and returns once the lock is held or the acquire fails. ctx is the call's
-// context. The callback ignores it, and blocks until the workload releases the lock or the client is closed.
-func (g *grant) enter(ctx context.Context, do func(body) (client.Ending, error)) error {
+// noteRelease records that the workload is done with the lock.
+func (g *grant) noteRelease() {
+	if g.releasedAt.IsZero() {
+		g.releasedAt = time.Now()
+	}
+}
+
+// enter starts a's call to Do in the background and returns once the lock is held or the acquire fails. The callback
+// does not stop with its context, but blocks until the workload releases the lock or the client is closed.
+func (g *grant) enter(a *acquire) error {
 	g.bodyEnd = oneOf(g.process, "body", bodyEnds[:]...)
 	g.drawPanic(&g.doSpan)
 	held, letGo := context.WithCancel(g.open)
 	entered := make(chan error, 1)
 	done := make(chan struct{})
 	var ending client.Ending
+	var lease *leaseCheck
 	var bodyErr error
 	var bodyReturned, returned bool
 
 	fn := func(inner context.Context, lock *client.Grant) error {
-		if g.Grant != nil || inner != ctx {
-			g.fail("Do calls its function twice or with another context")
+		if g.Grant != nil {
+			g.fail("Do calls its function twice")
 			return nil
 		}
 		g.Grant = lock
 		g.bodies = append(g.bodies, g)
+		lease = a.beginLease(g, inner)
 		if g.oneIn("end-in-body", 8) { // The callback keeps the lock, whatever happens to its context.
 			g.end(g.doContext)
 		}
 		entered <- nil
 		<-held.Done()
+		if g.oneIn("use-context-last", 2) {
+			lease.checkContext()
+		}
+		g.noteRelease()
 		bodyErr = g.bodyEnd.do()
 		bodyReturned = true
 		return bodyErr
@@ -86,8 +101,13 @@ func (g *grant) enter(ctx context.Context, do func(body) (client.Ending, error))
 	go func() {
 		defer close(done)
 		defer recoverOwnPanic()
+		defer func() {
+			if lease != nil {
+				lease.stop()
+			}
+		}()
 		var err error
-		ending, err = do(fn)
+		ending, err = a.do(a.client, fn)
 		returned = true
 		switch {
 		case g.Grant == nil:
@@ -96,8 +116,10 @@ func (g *grant) enter(ctx context.Context, do func(body) (client.Ending, error))
 			}
 			letGo() // otherwise the parent context would retain held
 			entered <- err
-		case err != bodyErr || !bodyReturned:
+		case !bodyReturned:
 			g.fail("Do does not end as its function did", fmt.Sprint("Do returns ", err))
+		default:
+			lease.checkReturn(ending, err, bodyErr)
 		}
 	}()
 
@@ -217,6 +239,7 @@ func (g *grant) releaseDirectly(ctx context.Context, w *watch) (ending client.En
 	returned := false
 	func() {
 		defer recoverOwnPanic()
+		g.noteRelease()
 		ending, err = g.Release(ctx)
 		returned = true
 	}()

@@ -12,10 +12,12 @@
 //
 //	options.go    every public option reaches the core
 //	monitor.go    the I/O loop honors the demux.Core contract, and passes bytes on unchanged in both directions
+//	transport.go  the client needs only what Options.Dial asks for, and leaves a pending write's bytes alone
 //	acquire.go    callers receive the core's results, and invalid arguments are refused
 //	durations.go  each attempt requests its caller's lease and remaining wait, rounded up to whole seconds
 //	retry.go      Retry keeps to its tries, pauses and budget, and uses them up before it gives up
 //	grant.go      Do releases its lock and ends as its callback did; all releases of a grant agree
+//	lease.go      Do reports a lock that may have been lost, and its callback's context ends with the lease
 //	errors.go     an error matches one outcome, its reason, and the error and cause of its context
 //	trace.go      the Trace hook sees each request begin and end
 //	stats.go      Stats returns a consistent snapshot

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"math"
@@ -29,14 +30,14 @@ type monitor struct {
 
 	// The transport's connections count as streams from the start of their dial until their Close returns.
 	streamsBegun, streamsEnded int
-	streamsClosing             int // calls to a stream's Close in progress
+	streamsClosing             int // calls to a stream's Close in progress, and writes that outlast one
 
 	// pieceMax is the largest single write the transport receives. Longer writes from the core arrive in pieces.
 	pieceMax int
 
 	calls    map[tag]*acquire        // the workload's acquires in progress
 	acquires map[demux.OpID]*acquire // the calls whose attempts are pending in the core
-	watched  []*watch                // one for each workload release in progress
+	watched  []*watch                // one for each workload release and each Do that holds a lock
 	releases map[demux.OpID]grantID  // grants whose releases are pending in the core
 	granted  map[grantID]bool        // grants given to callers that have not yet received a release reply
 
@@ -66,6 +67,17 @@ type watch struct {
 	grant     grantID
 	onRequest func()       // called when a release reaches the core; may be nil
 	result    demux.Effect // the most recent result; zero if no release has completed
+
+	firstReply, lastReply time.Time // when a release first and last completed with a reply
+}
+
+// record notes the result of a release.
+func (w *watch) record(e *demux.Effect) {
+	w.result = *e
+	if endsGrant(e.Outcome) {
+		w.lastReply = time.Now()
+		w.firstReply = cmp.Or(w.firstReply, w.lastReply)
+	}
 }
 
 // writesMax limits the length of monitor.writes. An entry leaks if its connection ends before the write reaches the
@@ -75,8 +87,9 @@ const writesMax = 256
 // A result is the core's result for an acquire, along with the circumstances that its error must mention.
 type result struct {
 	demux.Effect
-	contextDone bool // the call's context was done by then
-	closing     bool // the core had received InputClose
+	at          time.Time // when the core produced it
+	contextDone bool      // the call's context was done by then
+	closing     bool      // the core had received InputClose
 }
 
 func newMonitor(env *guest.Env) *monitor {
@@ -227,7 +240,7 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 	case demux.EffectComplete:
 		m.abandoned = m.abandoned || e.Unreleased > 0
 		if a := m.acquires[e.Op]; a != nil {
-			a.result = result{Effect: *e, contextDone: a.ctx.Err() != nil, closing: m.closing}
+			a.result = result{Effect: *e, at: time.Now(), contextDone: a.ctx.Err() != nil, closing: m.closing}
 			if e.Outcome == demux.Granted {
 				m.granted[grantID{a.key, e.Token}] = true
 			}
@@ -238,7 +251,7 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 			}
 			for _, w := range m.watched {
 				if w.grant == grant {
-					w.result = *e
+					w.record(e)
 				}
 			}
 		}

@@ -22,9 +22,11 @@ const (
 // attempts tracks an acquire's attempts. Only a Retry makes more than one. We do not know exactly when the Retry starts
 // its budget, but it is between acquire.called and first.
 type attempts struct {
-	first  time.Time // start of the first attempt
-	ended  time.Time // end of the latest attempt that has ended
-	waitAt time.Time // the earliest time at which the Retry can have computed the latest attempt's wait
+	first   time.Time // start of the first attempt
+	began   time.Time // start of the latest attempt
+	reached time.Time // when the latest attempt reached the core
+	ended   time.Time // end of the latest attempt that has ended
+	waitAt  time.Time // the earliest time at which the Retry can have computed the latest attempt's wait
 
 	inCore    bool // the latest attempt has reached the core
 	announced bool // the simulator was told that an attempt ended, and not yet that another began
@@ -55,7 +57,7 @@ func isRetryable(err error) bool {
 // attemptBegan checks that a Retry may begin an attempt now.
 func (a *acquire) attemptBegan() {
 	t, now := &a.attempts, time.Now()
-	a.result, t.inCore = result{}, false
+	a.result, t.inCore, t.began = result{}, false, now
 	if t.first.IsZero() {
 		t.first = now
 		return
@@ -128,7 +130,7 @@ func (a *acquire) endPause() {
 // reachedCore checks the input for a's latest attempt. If the attempt is a retry, it starts a call in the simulator.
 func (a *acquire) reachedCore(in *demux.Input) {
 	t := &a.attempts
-	t.inCore = true
+	t.inCore, t.reached = true, time.Now()
 	a.checkWait(in)
 	if t.announced {
 		t.announced = false

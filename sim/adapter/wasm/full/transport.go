@@ -59,10 +59,25 @@ func (s *stream) Read(p []byte) (int, error) {
 func (s *stream) Write(p []byte) (int, error) {
 	s.monitor.writing(p)
 	n, err := s.Conn.Write(p)
+	if err != nil && s.state.closed && s.tls == nil && s.env.Choose("stuck-write", 2) == 1 {
+		s.keepReading(p)
+	}
 	if err != nil && !s.kernel {
 		n = 0
 	}
 	return n, err
+}
+
+// keepReading acts like a transport that is slow to abort a write. It holds on to p until the client has had time to
+// write on its next connection, and checks that p is unchanged.
+func (s *stream) keepReading(p []byte) {
+	before := checksum(p)
+	s.monitor.streamsClosing++
+	time.Sleep(time.Second)
+	s.monitor.streamsClosing--
+	if checksum(p) != before {
+		fail(s.env, adapter.PropertyIOLoop, "the bytes of a write change before Write returns")
+	}
 }
 
 func (s *stream) Close() error {
