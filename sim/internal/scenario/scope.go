@@ -359,13 +359,15 @@ func overdue(p *builder) {
 func cancelGrace(p *builder) {
 	bounded(p, 2)
 	quickRedial(p)
-	closing(p)
-	p.Workload.Promises = 0
-	p.Core.CancelGrace = 250 * ms                   // shorter than the wait
-	p.Workload.Hold = window(0, 300*ms)             // ends before or after the grace
+	onceAnyTime(p, fault.CloseClient)
+	p.Core.CancelGrace = 250 * ms // shorter than the wait
+
+	// A call can begin, and a lock can be released, before or after the end of a grace.
+	p.Workload.Think = window(0, 300*ms)
+	p.Workload.Hold = p.Workload.Think
 	p.Net.StallMin, p.Net.StallMax = 400*ms, 400*ms // outlasts the grace
 	p.Rates[fault.Cancel] = enabled
-	once(p, fault.StallWrote)
+	once(p, fault.StallWrote, fault.Reset)
 }
 
 func releases(p *builder) {
