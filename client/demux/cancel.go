@@ -50,6 +50,18 @@ func (m *Machine) beginGrace(slot int32) {
 	}
 }
 
+// isWriteRecent reports whether the current connection's outstanding write began less than CancelGrace ago.
+func (m *Machine) isWriteRecent() bool {
+	began := m.current().writeBy - Time(m.opts.WriteStall)
+	return m.now-began < Time(m.opts.CancelGrace)
+}
+
+// IsInGrace reports whether new acquires are held back because a cancelled one is unanswered (rule cancel-grace).
+func (m *Machine) IsInGrace() bool {
+	c := m.current()
+	return c != nil && len(c.graces) > 0
+}
+
 // isAnswered reports whether g's acquire has left the table.
 func (m *Machine) isAnswered(g grace) bool { return m.pending.reqs.at(g.slot).seq != g.seq }
 

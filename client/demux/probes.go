@@ -58,6 +58,7 @@ var (
 	probeLaneReleased                 = probe.New("lane/released")
 	probeLaneNotFound                 = probe.New("lane/not-found")
 	probeCloseProvesNothingHeld       = probe.New("close-proves-nothing/held")
+	probeSentPerFrameKept             = probe.New("sent-per-frame/kept")
 	probeSentPerFrameAnsweredFirst    = probe.New("sent-per-frame/answered-first")
 	probeSentPerFrameRememberedSent   = probe.New("sent-per-frame/remembered-sent")
 	probeSentPerFrameRememberedUnsent = probe.New("sent-per-frame/remembered-unsent")

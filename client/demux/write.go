@@ -129,7 +129,7 @@ func (m *Machine) wrote(c *conn, n int, failed bool) {
 	for _, f := range c.frames {
 		switch r := m.pending.reqs.at(f.slot); {
 		case r.seq != f.seq:
-			// A reply settled the request before the write returned.
+			// A reply settled the request before the write returned, or a kept waiter ended with its connection.
 			m.count(probeSentPerFrameAnsweredFirst)
 		case n > int(r.start):
 			requeued = m.frameSent(c, f.slot) || requeued

@@ -367,7 +367,8 @@ func cancelGrace(p *builder) {
 	p.Workload.Hold = p.Workload.Think
 	p.Net.StallMin, p.Net.StallMax = 400*ms, 400*ms // outlasts the grace
 	p.Rates[fault.Cancel] = enabled
-	once(p, fault.StallWrote, fault.Reset)
+	p.Workload.Deadline = 100 * ms // can pass during a write that is more recent than the grace
+	once(p, fault.StallWrote, fault.Deadline)
 }
 
 func releases(p *builder) {
