@@ -92,6 +92,23 @@ func TestGrantCancelledDuringWriteIsReleased(t *testing.T) {
 	}
 }
 
+func TestGrantThatExpiresDuringWriteIsReleased(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, _ *client.Client) {
+		var delay atomic.Int64
+		c := startWrapped(t, s, func(conn net.Conn) net.Conn { return lateWriter{distant(conn), &delay} })
+		release(t, acquire(t, c, "ledger"), client.Released)
+		delay.Store(int64(2 * time.Millisecond))
+
+		began := time.Now()
+		_, _, err := c.Acquire(timeout(t, time.Millisecond), "ledger", minute)
+		require.ErrorIs(t, err, client.ErrIndeterminate)
+		require.Equal(t, time.Millisecond, time.Since(began))
+		time.Sleep(time.Second)
+		require.EqualValues(t, 2, s.Status().Released)
+		require.EqualValues(t, 1, c.Stats().Dials)
+	})
+}
+
 // If the cancelled acquire stays queued, its connection is closed. A new acquire waits for that; a release does not.
 func TestCancelledAcquireIsWithdrawn(t *testing.T) {
 	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
@@ -102,6 +119,8 @@ func TestCancelledAcquireIsWithdrawn(t *testing.T) {
 		began := time.Now()
 		release(t, other, client.Released)
 		require.Zero(t, time.Since(began))
+		_, _, err = c.Acquire(timeout(t, time.Millisecond), "other", minute)
+		require.ErrorContains(t, err, "not sent: timed out: held back until node-0:1 answers a cancelled acquire")
 		acquire(t, c, "other")
 		require.InDelta(t, defaults.CancelGrace, time.Since(began), float64(defaults.Backoff.Own.Base))
 		require.EqualValues(t, 2, c.Stats().Dials)

@@ -95,19 +95,23 @@ func TestDoReportsLostLock(t *testing.T) {
 }
 
 // The test runs outside a synctest bubble, whose clock has no monotonic readings.
-func TestDoNoticesSuspendedMachine(t *testing.T) {
+func TestDoConsultsBothClocks(t *testing.T) {
 	s := clienttest.New(clienttest.Options{})
 	defer s.Close()
 	o := s.ClientOptions()
 	o.CloseGrace = time.Millisecond
-	c := start(t, o)
 
-	_, err := c.Do(background, "job", minute, func(_ context.Context, g *client.Grant) error {
-		g.Suspend(time.Minute)
-		c.Close(background) // The release then fails, and cannot show that the lock was held.
-		return nil
-	})
-	require.EqualError(t, err, `client: do "job": the lease may have expired while the function ran`)
+	for key, pass := range map[string]func(*client.Grant, time.Duration){
+		"suspended": (*client.Grant).Suspend, "rewound": (*client.Grant).RewindWallClock,
+	} {
+		c := start(t, o)
+		_, err := c.Do(background, key, minute, func(_ context.Context, g *client.Grant) error {
+			pass(g, time.Minute)
+			c.Close(background) // The release then fails, and cannot show that the lock was held.
+			return nil
+		})
+		require.EqualError(t, err, `client: do "`+key+`": the lease may have expired while the function ran`)
+	}
 }
 
 func TestRetryCountsLeaseFromLastAttempt(t *testing.T) {
@@ -173,11 +177,44 @@ func TestFunctionsContextAfterDo(t *testing.T) {
 				time.Sleep(2 * time.Hour)
 				<-kept.Done()
 				deadline, _ := kept.Deadline()
-				require.Equal(t, min(lease, tc.timeout), deadline.Sub(began))
-				require.Equal(t, tc.err, kept.Err())
-				require.Equal(t, tc.cause, context.Cause(kept))
-				require.Equal(t, "value", kept.Value(name{}))
+				require.Equal(t, []any{min(lease, tc.timeout), tc.err, tc.cause, "value"},
+					[]any{deadline.Sub(began), kept.Err(), context.Cause(kept), kept.Value(name{})},
+					"the deadline, error, cause and value after %v of work (looked: %t)", tc.work, looks)
 			})
 		}
 	}
+}
+
+// The function's goroutines are told to stop while the lock is still held.
+func TestFunctionsContextEndsBeforeRelease(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, _ *client.Client) {
+		began, ended := time.Now(), make(chan time.Time, 1)
+		startWrapped(t, s, distant).Do(background, "job", leased, func(ctx context.Context, _ *client.Grant) error {
+			began = time.Now()
+			context.AfterFunc(ctx, func() { ended <- time.Now() })
+			return nil
+		})
+		require.Positive(t, time.Since(began))
+		require.Zero(t, (<-ended).Sub(began))
+	})
+}
+
+// A countingContext counts the lookups that reach it.
+type countingContext struct {
+	context.Context
+	lookups *int
+}
+
+func (c countingContext) Value(any) any { *c.lookups++; return nil }
+
+// Asking twice would take exponential time under nested locks.
+func TestFunctionsContextAsksItsParentOnce(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+		lookups := 0
+		c.Do(countingContext{background, &lookups}, "job", leased, func(ctx context.Context, _ *client.Grant) error {
+			require.Nil(t, ctx.Value(t))
+			return nil
+		})
+		require.Equal(t, 1, lookups)
+	})
 }

@@ -51,7 +51,8 @@
 // that you hold waits for your own grant to end, like any other caller.
 //
 // For a long job, either choose a lease that outlasts it, which is also how long a crash blocks everyone else, or
-// divide the job into steps that each acquire the lock. Another caller may get the lock between two steps.
+// divide the job into steps that each acquire the lock. Another caller may get the lock between two steps. If the lease
+// also covers the wait, Do needs no reply to its release to know that the lock was held.
 //
 // # Safety
 //
@@ -65,14 +66,14 @@
 //
 // # Cancelling
 //
-// A cancelled acquire returns immediately, and the client releases a grant that arrives within Options.CancelGrace. If
-// Close is called during that time, the client waits up to Options.CloseGrace instead.
+// A cancelled acquire does not wait for its reply, but the client releases a grant that arrives within
+// Options.CancelGrace. If Close is called during that time, the client waits up to Options.CloseGrace instead.
 //
 // If the acquire stays queued, the protocol can withdraw it only by closing the shared connection. New acquires wait
 // for the grace to end, the client's other queued acquires fail with ErrIndeterminate, and a grant that crosses the
 // close stays held until its lease expires. A client whose calls are all cancelled also never detects a broken node.
 // Where cancellation is routine, as with the contexts of HTTP requests, pass [context.WithoutCancel] with a timeout
-// instead. A deadline has none of these costs once the request is sent.
+// instead. A deadline leaves the connection open.
 //
 // # Implementation
 //

@@ -44,5 +44,11 @@ func (o *Options) SetNetwork(n network) { o.network = n }
 // Suspend simulates a machine that sleeps for d while it holds g, so that only the wall clock advances.
 func (g *Grant) Suspend(d time.Duration) { moveWallClock(&g.asked, -d) }
 
+// RewindWallClock simulates that d passes while g is held, and that the wall clock is then set back by as much.
+func (g *Grant) RewindWallClock(d time.Duration) {
+	g.asked = g.asked.Add(-d)
+	moveWallClock(&g.asked, d)
+}
+
 // Twin returns another Grant with g's key and token.
 func (g *Grant) Twin() *Grant { return &Grant{client: g.client, key: g.key, token: g.token} }

@@ -8,6 +8,7 @@ import (
 
 // A leaseContext is the context of Do's function. It acts like [context.WithDeadlineCause] with ErrLeaseExpired, but
 // starts the timer only on first use. Starting it for every call makes BenchmarkPairs/do 22% slower with 64 callers.
+// If the parent and the deadline have both ended it by then, the cause is the parent's.
 type leaseContext struct {
 	parent   context.Context
 	deadline time.Time
@@ -21,10 +22,12 @@ func (c *leaseContext) Done() <-chan struct{} { return c.started().Done() }
 func (c *leaseContext) Err() error            { return c.started().Err() }
 
 func (c *leaseContext) Value(key any) any {
-	if v := c.started().Value(key); v != nil { // Package context finds the cause and registers children this way.
-		return v
+	ctx := c.started() // Package context finds the cause and registers children through Value.
+	v := ctx.Value(key)
+	if v == nil && ctx == cancelled {
+		return c.parent.Value(key)
 	}
-	return c.parent.Value(key)
+	return v
 }
 
 func (c *leaseContext) Deadline() (time.Time, bool) {
