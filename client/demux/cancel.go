@@ -3,8 +3,8 @@ package demux
 // A grace is the time that a cancelled acquire has left to get its reply (rule cancel-grace). Closing the connection
 // right away would lose a grant that is already on its way, and its lock would stay held for the whole lease.
 type grace struct {
-	frameRef
-	until Time
+	frameRef `state:"neutral: the owner of its request is encoded"`
+	until    Time
 }
 
 // cancel handles InputCancel for op, which may be an acquire or a release call (rule cancel).
