@@ -90,9 +90,7 @@ func (g *grant) enter(a *acquire) error {
 		}
 		entered <- nil
 		<-held.Done()
-		if g.oneIn("use-context-last", 2) {
-			lease.checkContext()
-		}
+		lease.checkContext()
 		g.noteRelease()
 		bodyErr = g.bodyEnd.do()
 		bodyReturned = true

@@ -35,9 +35,7 @@ func (a *acquire) beginLease(g *grant, inner context.Context) *leaseCheck {
 		a.fail("the deadline of Do's function is not the end of the lease, or an earlier one of its caller",
 			fmt.Sprintf("the lease is %v, and the deadline is in %v (set: %t)", g.Lease(), time.Until(k.deadline), ok))
 	}
-	if a.oneIn("use-context", 2) { // The client may take another path if the function never uses its context.
-		k.checkContext()
-	}
+	k.checkContext()
 	return k
 }
 
