@@ -20,7 +20,7 @@ var rules = []struct{ packages, mayImport patterns }{
 
 	// The model and the checkers apply to any client and to histories of real services.
 	{packages: "model", mayImport: "model/..." + porcupine},
-	{packages: "model/...", mayImport: "model/... client/wire" + porcupine},
+	{packages: "model/...", mayImport: "model/... client/wire golang.org/x/text/..." + porcupine},
 	{packages: "checker", mayImport: "model/..." + porcupine},
 	{packages: "checker/...", mayImport: "checker/... model/... client/wire client/demux" + porcupine},
 

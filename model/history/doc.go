@@ -36,8 +36,9 @@
 //   - "tries" is the number of times the request was at least partly written. It is 0 for not-sent, and 2 or more if
 //     the request may have been resent.
 //
-// Each line must end with a newline and be at most 4,096 bytes long. Empty lines and lines starting with '#' are
-// ignored.
+// Each line must end with a newline, and lines that start with '#' are ignored. Package [ticketing/model/textfile]
+// describes the encodings. A file holds at most 2^26 operations and 32 GiB. Checking it takes about 400 bytes of memory
+// for each operation.
 //
 // # Recording a history
 //

@@ -1,73 +1,32 @@
 package history
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"ticketing/model"
+	"ticketing/model/textfile"
 )
-
-// lineMax is the maximum length of a line in bytes, including its newline.
-const lineMax = 4096
 
 // version is the only supported version of the format.
 const version = 1
 
-// wrongEncodings lists the magic bytes of unsupported file encodings, with advice for the user.
-var wrongEncodings = []struct{ magic, advice string }{
-	{"\x1f\x8b", "the file is compressed with gzip: decompress it first"},
-	{"\xff\xfe", "the file is in UTF-16: convert it to UTF-8"},
-	{"\xfe\xff", "the file is in UTF-16: convert it to UTF-8"},
-	{"\xef\xbb\xbf", "the file begins with a byte order mark (BOM): remove these 3 bytes"},
-}
+// format allows the longest line that [WriteText] writes, for each of the most operations that a history can have.
+var format = textfile.Format{BytesMax: 512 * opsMax, NeedsNewline: true}
 
 // Read parses a history file. Errors have the form "line N: reason" and wrap any underlying I/O error. Read does not
 // check that the operations are consistent; use a [Validator] for that.
 func Read(in io.Reader) (*model.History, error) {
-	lines := bufio.NewReaderSize(in, lineMax)
-	start, _ := lines.Peek(3)
-	for _, e := range wrongEncodings {
-		if strings.HasPrefix(string(start), e.magic) {
-			return nil, fmt.Errorf("line 1: %s", e.advice)
-		}
-	}
-
 	r := reader{keys: map[string]int32{}}
-	for line := int32(1); ; line++ {
-		text, err := readLine(lines)
-		if err == io.EOF {
-			break
-		}
-		if text != "" && text[0] != '#' {
-			err = r.add(text, line)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", line, err)
-		}
+	if err := format.Read(in, r.add); err != nil {
+		return nil, err
 	}
 	if r.history == nil {
 		return nil, errors.New("line 1: empty file, not a ticketing history")
 	}
 	return r.history, nil
-}
-
-// readLine returns the next line without its newline.
-func readLine(in *bufio.Reader) (string, error) {
-	b, err := in.ReadSlice('\n')
-	switch {
-	case err == bufio.ErrBufferFull || len(b) > lineMax: // the caller may have supplied a larger buffer
-		return "", fmt.Errorf("longer than %d bytes", lineMax)
-	case err == io.EOF && len(b) > 0:
-		return "", errors.New("the file ends in the middle of the line")
-	case err != nil:
-		return "", err
-	case len(b) > 1 && b[len(b)-2] == '\r':
-		return "", errors.New("ends with CRLF, want LF alone")
-	}
-	return string(b[:len(b)-1]), nil
 }
 
 // A reader builds a history line by line.
@@ -76,8 +35,11 @@ type reader struct {
 	keys    map[string]int32 // index of each key in history.Keys
 }
 
-// add parses a line that is neither empty nor a comment, and adds its content to the history.
-func (r *reader) add(text string, line int32) error {
+// add parses a line that is not blank, and adds its content to the history.
+func (r *reader) add(text string, line int) error {
+	if text[0] == '#' {
+		return nil
+	}
 	p := &parser{rest: text}
 	if r.history == nil {
 		r.history = &model.History{Header: readHeader(p)}
@@ -96,7 +58,7 @@ func (r *reader) add(text string, line int32) error {
 			return errTooManyOps
 		}
 		op := r.readCall(p)
-		op.Line = line
+		op.Line = int32(line)
 		if first == "acquire" {
 			readAcquire(p, &op)
 		} else {

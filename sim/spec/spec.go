@@ -95,6 +95,7 @@ func (s Spec) Canonical() (Spec, error) {
 	}
 
 	s.Faults = rates.String()
+	s.Driver = strings.TrimRight(s.Driver, " ") // A replay file cannot store a space at the end of a line.
 	s.Scenario = cmp.Or(s.Scenario, Mix)
 	if s.Client == Core {
 		s.Client = ""

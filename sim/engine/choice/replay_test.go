@@ -147,6 +147,15 @@ func TestOdometerRejectsNondeterminism(t *testing.T) {
 	})
 }
 
+func parseText(text []byte) (draws []choice.Draw, err error) {
+	for line := range strings.Lines(string(text)) {
+		if draws, err = choice.AppendLine(draws, strings.TrimSuffix(line, "\n")); err != nil {
+			return nil, err
+		}
+	}
+	return draws, nil
+}
+
 func TestTextRoundTrip(t *testing.T) {
 	var s choice.Seeded
 	s.Reset(5)
@@ -160,19 +169,19 @@ func TestTextRoundTrip(t *testing.T) {
 	}
 	r.Draws = append(r.Draws, choice.Draw{Name: "last", N: 2, Value: 1})
 	text := choice.AppendText(nil, r.Draws)
-	draws, err := choice.ParseText(text)
+	draws, err := parseText(text)
 	require.NoError(t, err)
 	require.Equal(t, r.Draws, draws)
 }
 
 func TestTextLeavesOutZeros(t *testing.T) {
-	draws, err := choice.ParseText([]byte("scenario.a 0/2\nscenario.b 1/2\nscenario.c 0/2\n" +
+	draws, err := parseText([]byte("scenario.a 0/2\nscenario.b 1/2\nscenario.c 0/2\n" +
 		"post.route 0/3\npost.loss 1/2\npost.route 0/3 x2\npost.loss 0/2\n"))
 	require.NoError(t, err)
 	text := choice.AppendText(nil, draws)
 	require.Equal(t, "scenario.b 1/2\npost.route 0/3\npost.loss 1/2\nzeros 3\n", string(text))
 
-	short, err := choice.ParseText(text)
+	short, err := parseText(text)
 	require.NoError(t, err)
 	var r choice.Replay
 	r.Reset(short)
@@ -189,24 +198,24 @@ func TestTextLeavesOutZeros(t *testing.T) {
 	r.Choose(labelLoss, 2)
 	require.Equal(t, len(draws), r.Divergence().Made, "the count says where the recording ends")
 
-	_, err = choice.ParseText([]byte("zeros 3\npost.loss 1/2\n"))
-	require.EqualError(t, err, "choice: line 2: nothing may follow the final zeros")
+	_, err = parseText([]byte("zeros 3\npost.loss 1/2\n"))
+	require.EqualError(t, err, "nothing may follow the final zeros")
 }
 
-func TestTextSkipsComments(t *testing.T) {
-	draws, err := choice.ParseText([]byte("# the letter is lost\n\npost.route 2/3\npost.loss 1/2 x3"))
+func TestTextCountsRepetitions(t *testing.T) {
+	draws, err := parseText([]byte("post.route 2/3\npost.loss 1/2 x3"))
 	require.NoError(t, err)
 	loss := choice.Draw{Name: "post.loss", N: 2, Value: 1}
 	require.Equal(t, []choice.Draw{{Name: "post.route", N: 3, Value: 2}, loss, loss, loss}, draws)
 	require.Equal(t, "post.route 2/3\npost.loss 1/2 x3\n", string(choice.AppendText(nil, draws)))
 }
 
-func TestTextErrorsNameTheLine(t *testing.T) {
+func TestTextErrors(t *testing.T) {
 	for _, line := range []string{"b", "b 0", "b 0/2 ", "b  0/2", "b 00/2", "b -1/2", "b 0/2 x", "b 0/2 x0", "b 0/2 2",
 		"b 0/9999999999", "b 0/2\r", "b 2/2", "b 0/1", " 0/2", "B 0/2", strings.Repeat("b", 65) + " 0/2",
 		"b 0/2 x1048577", "zeros 0", "zeros 1048577"} {
-		_, err := choice.ParseText([]byte("#\n\n" + line + "\n"))
-		require.ErrorContains(t, err, "choice: line 3: ", line)
+		_, err := choice.AppendLine(nil, line)
+		require.Error(t, err, line)
 	}
 }
 
@@ -216,12 +225,12 @@ func FuzzText(f *testing.F) {
 		if len(text) > 1000 {
 			return
 		}
-		draws, err := choice.ParseText(text)
+		draws, err := parseText(text)
 		if err != nil || len(draws) > 10_000 {
 			return
 		}
 		text = choice.AppendText(nil, draws)
-		again, err := choice.ParseText(text)
+		again, err := parseText(text)
 		require.NoError(t, err)
 		require.Equal(t, text, choice.AppendText(nil, again))
 	})

@@ -1,10 +1,11 @@
 package choice
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
-	"strings"
 )
 
 // AppendText appends the text encoding of draws to dst. Each line has the form "name value/n", followed by a repeat
@@ -46,50 +47,41 @@ func AppendText(dst []byte, draws []Draw) []byte {
 	return dst
 }
 
-// ParseText parses the output of [AppendText], skipping empty lines and lines that start with '#'. A final "zeros N"
-// line expands to N zero Draws. ParseText accepts at most MaxDraws draws. Errors include the line number.
-func ParseText(text []byte) ([]Draw, error) {
+var (
 	// The capture groups are the name, the value, n and the optional repeat count.
-	drawLine := regexp.MustCompile(`^([a-z0-9.-]{1,64}) (0|[1-9]\d{0,8})/([1-9]\d{0,8})(?: x([1-9]\d{0,8}))?$`)
-	zerosLine := regexp.MustCompile(`^zeros ([1-9]\d{0,8})$`)
+	drawLine  = regexp.MustCompile(`^([a-z0-9.-]{1,64}) (0|[1-9]\d{0,8})/([1-9]\d{0,8})(?: x([1-9]\d{0,8}))?$`)
+	zerosLine = regexp.MustCompile(`^zeros ([1-9]\d{0,8})$`)
+)
 
-	var draws []Draw
-	zeros := 0
-	number := 0
-	for line := range strings.Lines(string(text)) {
-		number++
-		line = strings.TrimSuffix(line, "\n")
-		if line == "" || line[0] == '#' {
-			continue
-		}
-		if zeros > 0 {
-			return nil, fmt.Errorf("choice: line %d: nothing may follow the final zeros", number)
-		}
-
-		if m := zerosLine.FindStringSubmatch(line); m != nil {
-			if zeros, _ = strconv.Atoi(m[1]); zeros > MaxDraws-len(draws) { // the regexp guarantees a valid number
-				return nil, fmt.Errorf("choice: line %d: too many draws", number)
-			}
-			continue
-		}
-
-		m := drawLine.FindStringSubmatch(line)
-		if m == nil {
-			return nil, fmt.Errorf(`choice: line %d: not "name value/n [xcount]" or "zeros count"`, number)
-		}
-		value, _ := strconv.Atoi(m[2]) // the regexp guarantees a valid number
-		n, _ := strconv.Atoi(m[3])
-		run := 1
-		if m[4] != "" {
-			run, _ = strconv.Atoi(m[4])
-		}
-		if value >= n || n < 2 || run > MaxDraws-len(draws) {
-			return nil, fmt.Errorf("choice: line %d: invalid draw %d/%d, or too many draws", number, value, n)
-		}
-
-		for range run {
-			draws = append(draws, Draw{Name: m[1], N: n, Value: value})
-		}
+// AppendLine parses one line of [AppendText], without its newline, and appends its draws to those of the earlier lines.
+// A final "zeros N" line expands to N zero Draws. AppendLine returns an error rather than exceed MaxDraws.
+func AppendLine(draws []Draw, line string) ([]Draw, error) {
+	if len(draws) > 0 && draws[len(draws)-1] == (Draw{}) {
+		return nil, errors.New("nothing may follow the final zeros")
 	}
-	return append(draws, make([]Draw, zeros)...), nil
+
+	// The patterns guarantee valid numbers.
+	var d Draw
+	var count int
+	if m := drawLine.FindStringSubmatch(line); m != nil {
+		d.Name = m[1]
+		d.Value, _ = strconv.Atoi(m[2])
+		d.N, _ = strconv.Atoi(m[3])
+		count, _ = strconv.Atoi(cmp.Or(m[4], "1"))
+		if d.Value >= d.N || d.N < 2 {
+			return nil, fmt.Errorf("invalid draw %d/%d", d.Value, d.N)
+		}
+	} else if m := zerosLine.FindStringSubmatch(line); m != nil {
+		count, _ = strconv.Atoi(m[1])
+	} else {
+		return nil, errors.New(`not "name value/n [xcount]" or "zeros count"`)
+	}
+
+	if count > MaxDraws-len(draws) {
+		return nil, fmt.Errorf("more than %d draws", MaxDraws)
+	}
+	for range count {
+		draws = append(draws, d)
+	}
+	return draws, nil
 }

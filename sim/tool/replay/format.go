@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ticketing/model/textfile"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
@@ -19,9 +20,8 @@ import (
 	"ticketing/sim/tool/output"
 )
 
-// maxSize is the maximum file size in bytes that [Parse] and [Load] accept. It is large enough for [choice.MaxDraws]
-// draws.
-const maxSize = 64 << 20
+// format is large enough for [choice.MaxDraws] draws.
+var format = textfile.Format{BytesMax: 64 << 20, NeedsNewline: true}
 
 // Load reads and parses the named replay file. Errors include the file name.
 func Load(name string) (*File, error) {
@@ -30,12 +30,8 @@ func Load(name string) (*File, error) {
 		return nil, err
 	}
 	defer r.Close()
-	text, err := io.ReadAll(io.LimitReader(r, maxSize+1))
-	if err != nil {
-		return nil, err
-	}
 
-	f, err := Parse(text)
+	f, err := read(r)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
@@ -45,40 +41,39 @@ func Load(name string) (*File, error) {
 // Save writes f to the named file; see [output.Write].
 func (f *File) Save(name string) error { return output.WriteBytes(name, f.Text()) }
 
-// Parse parses the text of a replay file, whose lines may end in LF or CRLF. Syntax errors include the line number.
-func Parse(text []byte) (*File, error) {
-	if len(text) > maxSize {
-		return nil, fmt.Errorf("more than %d bytes", maxSize)
-	}
-	if !bytes.HasSuffix(text, []byte("\n")) {
-		return nil, errors.New("truncated: no final newline")
-	}
+// Parse parses the text of a replay file. Syntax errors include the line number.
+func Parse(text []byte) (*File, error) { return read(bytes.NewReader(text)) }
 
+func read(in io.Reader) (*File, error) {
 	var f File
 	var comment strings.Builder
 	var seedErr error
-	rest := strings.TrimPrefix(string(text), "\ufeff") // Some editors start a file with a byte order mark.
-	rest = strings.ReplaceAll(rest, "\r\n", "\n")
-	number := 1
-	for ; ; number++ {
-		line, after, ok := strings.Cut(rest, "\n")
-		if !ok {
-			return nil, fmt.Errorf("line %d: truncated: no draws", number)
-		}
-		rest = after
-		if line == "draws" {
-			break
-		}
-
-		if body, ok := strings.CutPrefix(line, "#"); ok {
+	inHeader, last := true, 0
+	err := format.Read(in, func(line string, number int) (err error) {
+		last = number
+		switch body, isComment := strings.CutPrefix(line, "#"); {
+		case isComment && inHeader:
 			comment.WriteString(strings.TrimPrefix(body, " ") + "\n")
-		} else if err := f.parseField(line); err != nil {
-			err = fmt.Errorf("line %d: %.40q: %w", number, line, err)
-			if !errors.Is(err, errSeed) {
-				return nil, err
-			}
-			seedErr = err
+		case isComment:
+		case !inHeader:
+			f.Draws, err = choice.AppendLine(f.Draws, line)
+		case line == "draws":
+			inHeader = false
+		default:
+			err = f.parseField(line)
 		}
+		if errors.Is(err, errSeed) {
+			seedErr = fmt.Errorf("line %d: %.40q: %w", number, line, err)
+		} else if err != nil {
+			return fmt.Errorf("%.40q: %w", line, err)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if inHeader {
+		return nil, fmt.Errorf("line %d: truncated: no draws", last+1)
 	}
 	f.Comment = comment.String()
 
@@ -97,11 +92,7 @@ func Parse(text []byte) (*File, error) {
 	if _, exists := property.Find(f.Property); !exists && f.Verdict == sim.Violation && f.Client == "" {
 		return nil, fmt.Errorf("unknown property %.40q", f.Property)
 	}
-
-	// Replace the header with blank lines so that errors report the correct line numbers.
-	var err error
-	f.Draws, err = choice.ParseText([]byte(strings.Repeat("\n", number) + rest))
-	return &f, err
+	return &f, nil
 }
 
 func (f *File) parseField(line string) (err error) {
@@ -178,7 +169,7 @@ func (f *File) parsePreemption(value string) error {
 func (f *File) Text() []byte {
 	var b bytes.Buffer
 	for line := range strings.Lines(f.Comment) {
-		fmt.Fprintf(&b, "# %s\n", strings.TrimSuffix(line, "\n"))
+		fmt.Fprintln(&b, strings.TrimRight("# "+line, " \n"))
 	}
 
 	for _, s := range f.Settings() {

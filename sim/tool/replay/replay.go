@@ -23,6 +23,9 @@
 // guests, the header also includes one line per [Preemption]:
 //
 //	preemption 3 sync sync.__Mutex_.Lock in main.abort 1 2
+//
+// A file holds at most 2^20 draws and 64 MiB, and must end with a newline. Package [ticketing/model/textfile] describes
+// the encodings.
 package replay
 
 import (

@@ -58,10 +58,19 @@ draws
 scenario.nodes 1/4
 `
 
-func TestParseAcceptsCRLF(t *testing.T) {
-	f, err := replay.Parse([]byte("\ufeff" + strings.ReplaceAll(good, "\n", "\r\n")))
+func TestCommentAmongTheDrawsIsSkipped(t *testing.T) {
+	f, err := replay.Parse([]byte(strings.Replace(good, "draws\n", "draws\n# one node\n", 1)))
 	require.NoError(t, err)
 	require.Equal(t, good, string(f.Text()))
+}
+
+// Reading drops the spaces at the end of a line, and the file must still name the driver that it was recorded with.
+func TestDriverThatEndsInASpace(t *testing.T) {
+	f, err := replay.Parse([]byte("driver ./run \n" + good))
+	require.NoError(t, err)
+	named, err := sim.Spec{Driver: "./run "}.Canonical()
+	require.NoError(t, err)
+	require.Equal(t, named.OnlyClient(), f.OnlyClient())
 }
 
 func TestParseErrorsNameTheLine(t *testing.T) {
@@ -73,8 +82,8 @@ func TestParseErrorsNameTheLine(t *testing.T) {
 		{"match", "match\x1b[31m", `line 5: "verdict violation match\x1b[31m": invalid ID`},
 		{"match", "match: a\x1b[31m", `line 5: "verdict violation match: a\x1b[31m": invalid ID`},
 		{"match", "mutch", `unknown property "mutch"`},
-		{"1/4", "4/4", "line 8: invalid draw 4/4"},
-		{"1/4\n", "1/", "truncated"},
+		{"1/4", "4/4", `line 8: "scenario.nodes 4/4": invalid draw 4/4`},
+		{"1/4\n", "1/", "line 8: the file ends without a newline"},
 		{"draws\nscenario.nodes 1/4\n", "", "line 7: truncated: no draws"},
 		{"# comment\nscenario", "\x00\xff\xfe", "line 1"},
 		{"step 3", "step " + strings.Repeat("9", 1<<20), "line 6"},

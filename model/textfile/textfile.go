@@ -1,0 +1,60 @@
+// Package textfile reads the lines of the files that people edit: histories, replay files and known lists.
+//
+// A file is in UTF-8, or in UTF-16 if it starts with that byte order mark. Byte order marks, CRLF, blank lines and
+// spaces at the end of a line make no difference. Everything else reaches the format's parser unchanged, including
+// invalid UTF-8 and a tab at the end of a line, because replacing or trimming them could turn two keys into one. A line
+// may have up to 64 MiB.
+package textfile
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+const lineMax = 64 << 20
+
+// A Format holds what differs between the kinds of file.
+type Format struct {
+	BytesMax     int64 // the maximum size of the text, in UTF-8
+	NeedsNewline bool  // a last line without a newline is an error, because the file may have been cut off
+}
+
+// Read calls parse with each line that is not blank, and its number. It stops at the first error, and returns it in the
+// form "line N: reason".
+func (f Format) Read(in io.Reader, parse func(line string, number int) error) error {
+	text := &io.LimitedReader{R: transform.NewReader(in, unicode.BOMOverride(transform.Nop))}
+	lines := bufio.NewReader(text)
+	var size int64
+	for number := 1; ; number++ {
+		text.N = lineMax + 1 // Otherwise ReadString would keep all of an endless line.
+		whole, err := lines.ReadString('\n')
+		size += int64(len(whole))
+		line, isLast := strings.TrimRight(whole, " \r\n"), err == io.EOF
+
+		switch {
+		case err != nil && !isLast:
+		case size > f.BytesMax:
+			err = fmt.Errorf("the file is longer than %d bytes", f.BytesMax)
+		case len(whole) > lineMax:
+			err = fmt.Errorf("longer than %d bytes", lineMax)
+		case strings.TrimLeft(line, " \t") == "":
+			err = nil
+		case isLast && f.NeedsNewline:
+			err = errors.New("the file ends without a newline, so it may have been cut off")
+		default:
+			err = parse(line, number)
+		}
+		if err != nil {
+			return fmt.Errorf("line %d: %w", number, err)
+		}
+		if isLast {
+			return nil
+		}
+	}
+}
