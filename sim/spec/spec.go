@@ -6,6 +6,7 @@ import (
 	"encoding"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"strconv"
@@ -163,9 +164,11 @@ func (s *Spec) Set(name, value string) (err error) {
 	case *string:
 		*field = value
 	case *int:
-		if *field, err = strconv.Atoi(value); err != nil || *field < 1 {
-			return fmt.Errorf("%.40q is not a positive number", value)
+		n, err := ParseNumber(value)
+		if err != nil || n < 1 || n > math.MaxInt32 {
+			return fmt.Errorf("%.40q is not a positive number below 2^31", value)
 		}
+		*field = int(n)
 	case encoding.TextUnmarshaler:
 		if err := field.UnmarshalText([]byte(value)); err != nil {
 			return err

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
+	"strings"
 
 	"github.com/alecthomas/kong"
 )
@@ -19,7 +21,7 @@ func Parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 	k, err := parser.Parse(args)
 	if mistake, ok := errors.AsType[*kong.ParseError](err); ok {
 		command := cmp.Or(mistake.Context.Selected(), parser.Model.Node)
-		err = fmt.Errorf("%w (see %s --help)", err, command.FullPath())
+		err = fmt.Errorf("%w (see %s --help)", cmp.Or(checkDashes(mistake.Context, args), err), command.FullPath())
 	}
 	if err != nil {
 		return nil, err
@@ -38,6 +40,18 @@ func Parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 		seen[p.Flag] = true
 	}
 	return k, nil
+}
+
+// checkDashes returns an error if a flag is written with one dash, as for go test. Kong would read it as several short
+// flags, and complain about the first.
+func checkDashes(k *kong.Context, args []string) error {
+	for _, arg := range args {
+		name, _, _ := strings.Cut(arg, "=")
+		if slices.ContainsFunc(k.Flags(), func(f *kong.Flag) bool { return name == "-"+f.Name }) {
+			return fmt.Errorf(`unknown flag %s, did you mean "-%s"?`, name, name)
+		}
+	}
+	return nil
 }
 
 // isEmpty reports whether v is an empty string, or a slice that is empty or contains an empty string.
