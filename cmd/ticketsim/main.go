@@ -101,7 +101,7 @@ func newTool(client *adapter.Adapter) *tool {
 	return &tool{
 		ctx:      ctx,
 		stdin:    os.Stdin,
-		out:      bufio.NewWriter(results{terminal: stderr, stdout: stdout}),
+		out:      bufio.NewWriter(&results{terminal: stderr, stdout: stdout}),
 		stderr:   stderr,
 		onScreen: onScreen,
 		core:     isolated,

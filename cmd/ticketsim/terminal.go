@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"os"
@@ -73,7 +74,7 @@ func (t *terminal) say(message string) {
 // Write erases the status line and writes to stderr.
 func (t *terminal) Write(text []byte) (int, error) { return t.write(t.stderr, text) }
 
-// write removes the status line and writes to stdout or stderr.
+// write removes the status line and writes whole lines to stdout or stderr; see [trace.Inert].
 func (t *terminal) write(to io.Writer, text []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -81,14 +82,28 @@ func (t *terminal) write(to io.Writer, text []byte) (int, error) {
 		fmt.Fprint(t.stderr, "\r\x1b[K")
 	}
 	t.shown = false
-	return to.Write(text)
+	if _, err := io.WriteString(to, trace.Inert(string(text))); err != nil {
+		return 0, err
+	}
+	return len(text), nil
 }
 
 // results wraps stdout, which may share a screen with the status line.
 type results struct {
 	*terminal
-	stdout io.Writer
+	stdout  io.Writer
+	partial []byte // the start of a line, held back so that no command or control character is split
 }
 
-// Write erases the status line and writes to stdout.
-func (r results) Write(text []byte) (int, error) { return r.write(r.stdout, text) }
+// Write erases the status line and writes the complete lines to stdout.
+func (r *results) Write(text []byte) (int, error) {
+	end := bytes.LastIndexByte(text, '\n') + 1
+	if end > 0 {
+		if _, err := r.write(r.stdout, append(r.partial, text[:end]...)); err != nil {
+			return 0, err
+		}
+		r.partial = r.partial[:0]
+	}
+	r.partial = append(r.partial, text[end:]...)
+	return len(text), nil
+}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -17,7 +18,7 @@ func TestStatusLine(t *testing.T) {
 	inBackground := false
 	term := &terminal{stderr: &screen, width: func() int { return 10 }}
 	term.inBackground = func() bool { return inBackground }
-	stdout := results{terminal: term, stdout: &screen}
+	stdout := &results{terminal: term, stdout: &screen}
 	write := func() {
 		term.status("one")
 		term.status("two, which is too long")
@@ -69,4 +70,15 @@ func TestOnlyATerminalWrapsMessages(t *testing.T) {
 	require.Equal(t, 2, strings.Count(said(long, width), "\n"))
 	require.Equal(t, long+"\n", said(long, nil))
 	require.Equal(t, 1, strings.Count(said(report.Command(long), width), "\n"))
+}
+
+// The buffer in front of stdout may end anywhere.
+func TestResultsAreInertHoweverTheyAreSplit(t *testing.T) {
+	var screen strings.Builder
+	stdout := &results{terminal: &terminal{stderr: io.Discard}, stdout: &screen}
+	for _, b := range []byte("é\u009b\n::a::\n") {
+		_, err := stdout.Write([]byte{b})
+		require.NoError(t, err)
+	}
+	require.Equal(t, "é\\u009b\n\\u003a:a::\n", screen.String())
 }

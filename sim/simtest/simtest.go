@@ -28,6 +28,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -298,13 +299,13 @@ func (o Options) checkShortfalls(total sweep.Total) (err error) {
 func (o Options) explain(ctx context.Context, t *testing.T, f failure, command string) {
 	t.Helper()
 	res := f.result
+	described := trace.Inert(report.Describe(&res))
 	if !session.Reproducible(&res) { // The seed passes when run alone, so replaying it would not help.
-		t.Errorf("%s    of seed %d", report.Describe(&res), res.Seed)
+		t.Errorf("%s    of seed %d", described, res.Seed)
 		return
 	}
 	if ctx.Err() != nil {
-		t.Errorf("%s    of seed %d, not shrunk because the test's deadline is near\n%s",
-			report.Describe(&res), res.Seed, command)
+		t.Errorf("%s    of seed %d, not shrunk because the test's deadline is near\n%s", described, res.Seed, command)
 		return
 	}
 
@@ -314,7 +315,7 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 
 	page, err := shrinkAndDraw(ctx, s, &res)
 	if err != nil {
-		t.Fatalf("%s    of seed %d, not shrunk: %v\n%s", report.Describe(&res), res.Seed, err, command)
+		t.Fatalf("%s    of seed %d, not shrunk: %v\n%s", described, res.Seed, err, command)
 	}
 	page.Timeline.Run.Command = command
 	name := filepath.Join(t.ArtifactDir(), "run.html")
@@ -324,9 +325,9 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 
 	text := report.RunText(page.Timeline)
 	if page.Timeline.Result.ID() != res.ID() { // A fresh run can end differently for a nondeterministic client.
-		text = report.Describe(&res)
+		text = described
 	}
-	t.Errorf("seed %d: %s\npage: %s\n%s%s", res.Seed, res.Title(), name, text, command)
+	t.Error(trace.Inert(fmt.Sprintf("seed %d: %s\npage: %s\n%s%s", res.Seed, res.Title(), name, text, command)))
 }
 
 // shrinkAndDraw shrinks the failing run res, if possible, and returns the page of the shortest run.

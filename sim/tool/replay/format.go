@@ -168,7 +168,7 @@ func (f *File) parsePreemption(value string) error {
 // Text returns f in the format that [Parse] reads.
 func (f *File) Text() []byte {
 	var b bytes.Buffer
-	for line := range strings.Lines(f.Comment) {
+	for line := range strings.Lines(trace.Inert(f.Comment)) {
 		fmt.Fprintln(&b, strings.TrimRight("# "+line, " \n"))
 	}
 
