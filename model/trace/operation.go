@@ -30,9 +30,10 @@ func CallerOf(op OpID) (caller, part int) {
 	return int((op - 1) / NumParts), int((op - 1) % NumParts)
 }
 
-var partNames = [NumParts]string{"acquire", "release", "second release", "third release", "fourth release"}
+// The extra releases have letters, not ordinals, because a later release reuses the part of one that has returned.
+var partNames = [NumParts]string{"acquire", "release", "extra release A", "extra release B", "extra release C"}
 
-// PartText returns the name of op's part: "acquire", "release", "second release" and so on.
+// PartText returns the name of op's part: "acquire", "release", "extra release A" and so on.
 func PartText(op OpID) string {
 	_, part := CallerOf(op)
 	return partNames[part]
