@@ -22,7 +22,27 @@ func headerOf(p cluster.Params, a *adapter.Adapter) *trace.Header {
 	h := p.Header()
 	h.Keys = slices.Clone(h.Keys)
 	h.Parameters = listParameters(p)
+	if o, ok := p.Tuning.(*demux.Options); ok {
+		h.Limits = loweredLimits(o)
+	}
 	return &h
+}
+
+// loweredLimits lists the table limits that o sets below their defaults. A failure that needs a full table looks
+// impossible to a reader who assumes the default.
+func loweredLimits(o *demux.Options) (limits []string) {
+	defaults, _ := demux.Options{}.WithDefaults() // The error says only that there are no addresses.
+	add := func(name string, limit, usual int) {
+		if 0 < limit && limit < usual {
+			limits = append(limits, fmt.Sprint(name, "=", limit))
+		}
+	}
+	add("MaxAcquires", o.MaxAcquires, defaults.MaxAcquires)
+	add("MaxReleases", o.MaxReleases, defaults.MaxReleases)
+	add("MaxHeld", o.MaxHeld, defaults.MaxHeld)
+	add("MaxLane", o.MaxLane, defaults.MaxLane)
+	add("MaxClosing", o.MaxClosing, defaults.MaxClosing)
+	return limits
 }
 
 // listParameters lists the fields of params by group. Each nested struct forms a group, and the remaining fields form

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -36,6 +37,12 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 	}
 	if crashKind == "sleep" {
 		time.Sleep(time.Hour)
+	}
+	if crashKind == "shout" {
+		panic("\x1b[2J\r\u009b ##[error]a\n::error::b")
+	}
+	if how, ok := strings.CutSuffix(crashKind, "-then-stall"); ok {
+		failThenStall(how)
 	}
 	if crashKind == "refuse" && in.Kind == demux.InputAcquire {
 		return []demux.Effect{{Kind: demux.EffectComplete, Op: in.Op, Outcome: demux.NotSent}}
@@ -99,6 +106,31 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 }
 
 var stepsTaken atomic.Int64
+
+// hasFailed reports whether this process or an earlier one has failed in failThenStall.
+var hasFailed = exists("failed")
+
+func exists(name string) bool {
+	_, err := os.Stat(name)
+	return err == nil
+}
+
+// failThenStall panics or exits, late enough for a batch to have many seeds. The next step of any process then creates
+// the file "stalled", and never returns.
+func failThenStall(how string) {
+	if hasFailed {
+		_ = os.WriteFile("stalled", nil, 0o666)
+		time.Sleep(time.Hour)
+	}
+	if hasFailed = stepsTaken.Add(1) == 50_000; !hasFailed {
+		return
+	}
+	_ = os.WriteFile("failed", nil, 0o666)
+	if how == "exit" {
+		os.Exit(0)
+	}
+	panic("worn out")
+}
 
 // kept makes an allocation escape to the heap.
 var kept []byte

@@ -55,7 +55,7 @@ func (c *reportCmd) draw(t *tool, r *report.Report) error {
 	if i < 0 {
 		return nil
 	}
-	s, err := t.interruptibleSession(r.Findings[i].Example.Spec, c.named())
+	s, err := t.session(r.Findings[i].Example.Spec, c.named())
 	if err != nil {
 		return err
 	}
@@ -106,6 +106,11 @@ func checkReport(r *report.Report, empty []string) (err error) {
 	if r.Night != "" && len(r.Totals)+len(r.Steps) == 0 {
 		err = errors.Join(err, exitWith(statusUnknown, "no results for nightly run %s among the latest of each directory", r.Night))
 	}
+	for _, w := range r.Waiting {
+		err = errors.Join(err, exitWith(statusUnknown,
+			"%s is from another night, and no sweep has seen %s pass: sweep into that directory again, or remove it "+
+				"once this passes: %s", w.Dir, report.List(w.Files, 1), w.Command))
+	}
 	if r.Mixed {
 		err = errors.Join(err, exitWith(statusUnknown,
 			"the results belong to different nights: choose one with --night, or save any replay files that you need "+
@@ -122,11 +127,12 @@ const missingShardsMax = 8
 func checkTotal(total *report.Total) (err error) {
 	for _, r := range total.Shards {
 		s, reasons := explainStatus(errors.Join(checkFailures(r), exitWith(statusUnknown, "the sweep did not finish")))
-		if r.Verdict != nil {
+		switch {
+		case r.Verdict == nil:
+		case r.Verdict.Status != 0:
 			s, reasons = status(r.Verdict.Status), strings.Split(r.Verdict.Reason, "\n")
-		}
-		if s == statusPassed {
-			continue
+		default: // A pass does not count if the rest of the file contradicts it.
+			s, reasons = explainStatus(checkFailures(r))
 		}
 		for _, reason := range reasons {
 			err = errors.Join(err, exitWith(s, "%s: %s", r.Dir, reason))

@@ -23,7 +23,7 @@ import (
 const slowCore = "TEST_SLOW_CORE"
 
 // readReport merges the results in dirs, and checks that each finding has a shrunk replay file. It returns the total,
-// with the paths of those files reduced to base names.
+// with the paths of those files reduced to base names, and without the commands that name them.
 func readReport(t *testing.T, dirs ...string) (total sweep.Total) {
 	var stdout, stderr bytes.Buffer
 	require.Equal(t, statusViolation, testTool(&stdout, &stderr).run(append([]string{"report", "--json"}, dirs...)))
@@ -34,7 +34,8 @@ func readReport(t *testing.T, dirs ...string) (total sweep.Total) {
 		file, err := replay.Load(f.ReplayFile)
 		require.NoError(t, err)
 		require.False(t, file.Seeded)
-		f.ReplayFile = filepath.Base(f.ReplayFile)
+		require.Contains(t, f.Command, f.ReplayFile)
+		f.ReplayFile, f.Command = filepath.Base(f.ReplayFile), ""
 	}
 	return total
 }

@@ -85,8 +85,8 @@ func (c *runCmd) runOne(t *tool) (outcome, error) {
 	}
 
 	s, decided, err := c.decide(t)
-	if err != nil {
-		return decided, err
+	if err != nil { // A signal or a limit does not undo a violation that was observed.
+		return decided, errors.Join(replayError(&decided.Replayed), t.unfinished(err, "run "+c.Target+" did not finish"))
 	}
 	defer s.Close()
 	if c.Stacks && decided.Replayed.File.Client == "" {
@@ -95,16 +95,16 @@ func (c *runCmd) runOne(t *tool) (outcome, error) {
 
 	r, err := c.examine(t, s, decided)
 	if host.Reached(err) {
-		err = errors.Join(replayError(&r.Replayed), err) // A limit does not undo a violation that was observed.
+		err = errors.Join(replayError(&r.Replayed), t.unfinished(err, "the run was neither shown nor saved"))
 	}
 	if err != nil {
 		return r.outcome, err
 	}
-	err = context.Cause(t.ctx)
+	err = cmp.Or(t.unfinished(c.write(t, s, r), "the output is incomplete"), context.Cause(t.ctx))
 	if !c.Bisect || r.State.Fails() { // When bisecting, ignore unrelated failures found by fuzzing.
 		err = errors.Join(replayError(&r.Replayed), err)
 	}
-	return r.outcome, errors.Join(err, c.write(t, s, r))
+	return r.outcome, err
 }
 
 // write saves the files that the flags ask for, and prints r.
@@ -249,6 +249,15 @@ func (t *tool) shrink(s *session.Session, o outcome) (outcome, error) {
 	return o, nil
 }
 
+// session is like [tool.session]. With --shrink, it outlasts a signal by a moment, to show the shortest run so far.
+func (c *runCmd) session(t *tool, spec sim.Spec) (*session.Session, error) {
+	s, err := t.session(spec, c.clientFlags)
+	if err != nil || !c.Shrink {
+		return s, err
+	}
+	return session.New(session.Lingering(s.Adapter())), nil
+}
+
 // decide runs the target seed or replay file. It also returns the session it used, which the caller must close.
 func (c *runCmd) decide(t *tool) (*session.Session, outcome, error) {
 	known, err := loadKnown(c.Known)
@@ -268,7 +277,7 @@ func (c *runCmd) decide(t *tool) (*session.Session, outcome, error) {
 	if err != nil {
 		return nil, outcome{}, err
 	}
-	s, err := t.session(file.Spec, c.clientFlags)
+	s, err := c.session(t, file.Spec)
 	if err != nil {
 		return nil, outcome{}, err
 	}
@@ -283,7 +292,8 @@ func (c *runCmd) decide(t *tool) (*session.Session, outcome, error) {
 	return s, o, nil
 }
 
-// replay runs a file that was loaded from the given path. After an error, the outcome is [session.Unreadable].
+// replay runs a file that was loaded from the given path. After an error, the outcome is [session.Unreadable],
+// unless a run had already failed.
 func (c *runCmd) replay(s *session.Session, path string, file *replay.File, known spec.Known) (outcome, error) {
 	var flags []string
 	for _, arg := range c.Known {
@@ -294,14 +304,14 @@ func (c *runCmd) replay(s *session.Session, path string, file *replay.File, know
 
 	_, s.Known = known.Split([]string{file.ID()}) // A regression test must fail even if its failure is known.
 	replayed, err := s.Replay(file, c.Repeat)
-	if err != nil {
+	if err != nil && !replayed.Fails() {
 		return o, err
 	}
 	if o.Replayed = replayed; o.State == session.Unreadable {
 		return o, errors.New(o.Why)
 	}
 	o.Build = s.Build()
-	return o, nil
+	return o, err
 }
 
 // load reads a replay file. If the file was recorded with a driver, --driver replaces that driver's command, for
@@ -330,7 +340,7 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known) (*session.Se
 	if err := c.checkApplicable(t, spec); err != nil {
 		return nil, outcome{}, err
 	}
-	s, err := t.session(spec, c.clientFlags)
+	s, err := c.session(t, spec)
 	if err != nil {
 		return nil, outcome{}, err
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -32,8 +31,8 @@ func (c *runCmd) runDirectory(t *tool) error {
 		return exitWith(statusUnknown, "%s contains no *.replay files", c.Target)
 	}
 
-	var failed error
-	others := 0
+	var failed, stopped error
+	finished, others := 0, 0
 	states := map[session.ReplayState]int{}
 	p := t.begin(work{unit: "replay files"})
 	defer p.end()
@@ -41,7 +40,9 @@ func (c *runCmd) runDirectory(t *tool) error {
 		p.update(uint64(i), uint64(len(files)), fmt.Sprintf("%d still fail", states[session.StillFails]))
 
 		r, err := c.replayFile(t, file, known)
-		if t.ctx.Err() != nil {
+		if t.isInterruption(err) {
+			stopped = errors.Join(replayError(&r.Replayed), t.unfinished(err,
+				fmt.Sprintf("%d of %d replay files did not finish, starting with %s", len(files)-i, len(files), file)))
 			break
 		}
 		if isHostLimit(err) {
@@ -55,6 +56,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 		}
 
 		failed = errors.Join(failed, err)
+		finished++
 		states[r.State]++
 		others += len(r.Others)
 		if c.JSON {
@@ -72,17 +74,17 @@ func (c *runCmd) runDirectory(t *tool) error {
 	}
 
 	summary := fmt.Sprintf("%s: %d still fail, %d fail differently, %d pass, %d no longer reproduce, %d unreadable",
-		report.Plural(len(files), "replay file"), states[session.StillFails], states[session.FailsDifferently],
+		report.Plural(finished, "replay file"), states[session.StillFails], states[session.FailsDifferently],
 		states[session.Passes], states[session.NotReproduced], states[session.Unreadable])
 	if others > 0 {
 		summary += "; " + report.Plural(others, "other failure") + " found along the way"
 	}
 	if failed == nil {
 		t.stderr.say(summary)
-		return context.Cause(t.ctx)
+		return stopped
 	}
 	status, _ := statusOf(failed)
-	return errors.Join(exitWith(status, "%s", summary), context.Cause(t.ctx))
+	return errors.Join(exitWith(status, "%s", summary), stopped)
 }
 
 // replayFile loads and replays the file at the given path.
@@ -91,17 +93,14 @@ func (c *runCmd) replayFile(t *tool, path string, known spec.Known) (outcome, er
 	if err != nil {
 		return unreadable(path), err
 	}
-	s, err := t.interruptibleSession(file.Spec, c.clientFlags)
+	s, err := t.session(file.Spec, c.clientFlags)
 	if err != nil {
 		return unreadable(path), err
 	}
 	defer s.Close()
 
 	o, err := c.replay(s, path, file, known)
-	if err != nil {
-		return o, err
-	}
-	if s.HidesRuns() {
+	if err == nil && s.HidesRuns() {
 		_, err = o.Replayed.File.Replay(s.Showing(t.showPrint), sim.Config{}) // The outcome is already known.
 	}
 	return o, errors.Join(replayError(&o.Replayed), err)

@@ -2,12 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"os/signal"
 	"syscall"
 	"time"
 
 	"ticketing/cmd/internal/signals"
+	"ticketing/sim/adapter/host"
 )
 
 // Shutdown timeouts, measured from the first signal. They are variables so that tests can override them.
@@ -36,4 +39,17 @@ func untilSignal() context.Context {
 		time.AfterFunc(signalTimeout, func() { os.Exit(int(s)) })
 	}()
 	return ctx
+}
+
+// isInterruption reports whether err says that a signal stopped some work.
+func (t *tool) isInterruption(err error) bool {
+	return t.ctx.Err() != nil && (errors.Is(err, host.Interrupted) || errors.Is(err, context.Cause(t.ctx)))
+}
+
+// unfinished returns err, unless a signal caused it. It then returns the signal's status, and says what is left undone.
+func (t *tool) unfinished(err error, undone string) error {
+	if !t.isInterruption(err) {
+		return err
+	}
+	return fmt.Errorf("%w: %s", context.Cause(t.ctx), undone)
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -27,13 +28,18 @@ type runningSweep struct {
 
 // startSweep runs a shell command, with flags appended that make a sweep endless. It returns once a line on stderr
 // contains want.
-func startSweep(t *testing.T, command, want string) (s runningSweep) {
+func startSweep(t *testing.T, command, want string) runningSweep {
+	return start(t, command+" --scenario calm --ops 32 --jobs 1 --for 1h", want)
+}
+
+// start is like startSweep, for any command.
+func start(t *testing.T, command, want string) (s runningSweep) {
 	// The tests may run under nohup or in the background. A signal with a handler is reset to its default in the child.
 	handled := make(chan os.Signal, 1)
 	signal.Notify(handled, syscall.SIGINT, syscall.SIGHUP)
 	defer signal.Stop(handled)
 
-	s.Cmd = exec.CommandContext(t.Context(), "sh", "-c", command+" --scenario calm --ops 32 --jobs 1 --for 1h")
+	s.Cmd = exec.CommandContext(t.Context(), "sh", "-c", command)
 	s.Dir = t.TempDir()
 	s.Env = append(os.Environ(), "PROGRESS=1", slowCore+"=1")
 	s.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -82,6 +88,38 @@ func TestInterruptedSweepAbandonsItsRuns(t *testing.T) {
 	require.Equal(t, statusTerminated, got, stderr)
 	require.Regexp(t, "^0 seeds of calm.*: nothing ran", stdout)
 	require.Contains(t, stderr, "ticketsim: interrupted; nothing ran\n")
+}
+
+// The signal arrives while the worker process runs the rest of its batch, or while a new one looks for the crash.
+func TestFailureInAWorkerOutlivesItsBatch(t *testing.T) {
+	for how, property := range map[string]string{"panic": "panic", "exit": "crash"} {
+		t.Run(how, func(t *testing.T) {
+			t.Parallel()
+			s := startSweep(t, "CRASH="+how+"-then-stall STEP_CPU=1h exec ticketcrash sweep --out out", "starting")
+			for !exists(filepath.Join(s.Dir, "stalled")) {
+				time.Sleep(10 * time.Millisecond)
+			}
+			got, stdout, stderr := s.finish(t, syscall.SIGTERM)
+			require.Equal(t, statusViolation, got, stderr)
+			require.Regexp(t, `^[\d,]+ seeds of calm, ops 32: an uncounted seed failed`, stdout)
+			require.Regexp(t, `\nticketcrash run out/`+property+`-\w+\.replay\n$`, stdout)
+			require.Regexp(t, `ticketsim: seed \d+ violated a property; interrupted\n$`, stderr)
+		})
+	}
+}
+
+func TestInterruptedRunSaysWhatIsLeft(t *testing.T) {
+	const files = `mkdir d; printf 'scenario calm\nverdict pass\nseeded\ndraws\n' | tee d/1.replay >d/2.replay; `
+	for target, want := range map[string]string{
+		"7":          "ticketsim: interrupted: run 7 did not finish\n$",
+		"d/1.replay": "ticketsim: interrupted: run d/1.replay did not finish\n$",
+		"d":          "0 replay files: .*\n.*: 2 of 2 replay files did not finish, starting with d/1.replay\n$",
+	} {
+		s := start(t, files+"CRASH=sleep STEP_CPU=1h exec ticketcrash run "+target, ": ")
+		got, _, stderr := s.finish(t, syscall.SIGINT)
+		require.Equal(t, statusInterrupt, got, stderr)
+		require.Regexp(t, want, stderr)
+	}
 }
 
 func TestLogOfKilledSweepReproducesFinding(t *testing.T) {

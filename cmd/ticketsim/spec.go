@@ -205,22 +205,13 @@ func (t *tool) adapter(s sim.Spec, w work) (*adapter.Adapter, error) {
 	return a, nil
 }
 
-// session is like [tool.client], but returns a session for running the client. The caller must close the session.
+// session is like [tool.client], but returns a session for running the client. The caller must close the session. A
+// signal abandons its runs, because one run can outlast signalTimeout.
 //
 // The session runs simulations in a worker process even when a debugger is attached. Otherwise, breakpoints would
 // trigger in every run, and shrinking a failure takes thousands of runs. Only the run shown to the user should stop at
 // breakpoints; see [session.Session.Showing].
 func (t *tool) session(s sim.Spec, named clientFlags) (*session.Session, error) {
-	a, err := t.client(s, named)
-	if err != nil {
-		return nil, err
-	}
-	return session.New(a), nil
-}
-
-// interruptibleSession is like [tool.session], but a signal abandons the session's runs. Use it in a command that has
-// results to print after a signal, because one run can outlast signalTimeout.
-func (t *tool) interruptibleSession(s sim.Spec, named clientFlags) (*session.Session, error) {
 	a, err := t.client(s, named)
 	if err != nil {
 		return nil, err

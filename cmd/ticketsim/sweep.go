@@ -83,7 +83,7 @@ func (c *sweepCmd) Run(t *tool) error {
 		return loadErr
 	}
 	if watcher.phase < sweep.Seeding { // There is nothing to summarize.
-		return withLimitCommand(outError(err), r)
+		return errors.Join(checkFailures(r), withLimitCommand(outError(err), r))
 	}
 	return c.conclude(t, r, outError(err))
 }
@@ -222,7 +222,11 @@ func (c *sweepCmd) reasons(r *sweep.Result) error {
 	case !errors.Is(stopped, session.ErrDriver):
 		stopped = outError(stopped)
 	}
-	return errors.Join(stopped, checkSweep(r, c.namedChecks()...))
+	err := errors.Join(stopped, checkSweep(r, c.namedChecks()...))
+	if s, _ := statusOf(err); s == statusInternal && r.NumFindings() == 0 { // No single run shows the error.
+		err = errors.Join(err, exitWith(s, "to repeat the sweep: %s", report.RepeatCommand(r)))
+	}
+	return err
 }
 
 // conclude prints the results of a sweep that got as far as its seeds, and returns every reason why it does not pass.
@@ -236,7 +240,11 @@ func (c *sweepCmd) conclude(t *tool, r *sweep.Result, runErr error) error {
 		err = errors.Join(err, context.Cause(t.ctx))
 	}
 	if r.Verdict == nil && r.Dir != "" {
-		t.stderr.say("the sweep is unfinished; the same command continues it")
+		note := "the sweep is unfinished; the same command continues it"
+		if r.Night != "" { // A script may choose another night each time.
+			note += ", if its night is still " + r.Night
+		}
+		t.stderr.say(note)
 	}
 	err = withLimitCommand(err, r)
 	if r.Seeds > 0 || !errors.Is(r.Stopped, session.ErrDriver) {
@@ -267,10 +275,13 @@ func (c *sweepCmd) print(t *tool, r *sweep.Result, err error) error {
 // already done so, it shrinks that finding and updates it.
 func (c *sweepCmd) firstTimeline(t *tool, r *sweep.Result, findings []sweep.Finding) (*timeline.Timeline, error) {
 	isFinished := r.Verdict != nil
-	if !isFinished || len(findings) == 0 || findings[0].Command == "" || findings[0].IsLimit() {
+	if !isFinished || len(findings) == 0 || !findings[0].Fails() {
 		return nil, nil
 	}
-	s, err := t.interruptibleSession(r.Spec, c.clientFlags)
+	if findings[0].IsLimit() || !session.Reproducible(&findings[0].Example) {
+		return nil, nil
+	}
+	s, err := t.session(r.Spec, c.clientFlags)
 	if err != nil {
 		return nil, err
 	}

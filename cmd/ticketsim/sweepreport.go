@@ -52,6 +52,11 @@ func checkFailures(r *sweep.Result) (err error) {
 	for _, v := range slices.Sorted(maps.Keys(r.Verdicts)) {
 		err = errors.Join(err, verdictError(v, formatSeeds(r.Verdicts[v])+" "+verdictPhrases[v]))
 	}
+	for _, f := range r.Findings {
+		if v := f.Example.Verdict; f.Runs == 0 { // The counts do not cover its seed.
+			err = errors.Join(err, verdictError(v, fmt.Sprintf("seed %d %s", f.Example.Seed, verdictPhrases[v])))
+		}
+	}
 	if ids := r.NewViolations(); len(ids) > 0 && r.Verdicts[sim.Violation] == 0 {
 		err = errors.Join(err, exitWith(statusViolation,
 			"violations that are new or far more frequent than expected: %s", strings.Join(ids, ", ")))
@@ -84,6 +89,8 @@ func verdictError(v sim.Verdict, reason string) error {
 func (r *sweepReport) verdict() string {
 	status, _ := statusOf(r.err)
 	switch {
+	case r.Failed() == r.Unknown() && r.NumFindings() > 0:
+		return "an uncounted seed failed"
 	case r.Seeds == 0:
 		return "nothing ran"
 	case r.Unknown() > 0 && r.Failed() == r.Unknown():

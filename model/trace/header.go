@@ -9,6 +9,7 @@ type Header struct {
 	Traits         Traits
 
 	Parameters []Parameter // all parameters drawn from the seed
+	Limits     []string    // the client's table limits that are below their defaults, such as "MaxHeld=1"
 }
 
 // A Parameter is a randomly drawn configuration value, formatted for display.

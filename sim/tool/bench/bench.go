@@ -177,11 +177,11 @@ func init() {
 // runOn runs j on r, using r's worker process if it has one.
 func (j job) runOn(r *worker.Runner) (measurement, error) {
 	if r.UsesWorker() {
-		m, crash, err := r.RunBatch(j)
+		m, crash, err := r.RunBatch(j, nil)
 		if err != nil {
 			return measurement{}, err
 		}
-		if crash == "" {
+		if crash == nil {
 			return m.(measurement), nil
 		}
 		// The process crashed. Retry through Runner.Run, which locates the crash and assigns blame.
@@ -190,7 +190,7 @@ func (j job) runOn(r *worker.Runner) (measurement, error) {
 }
 
 // Run implements [worker.Batch].
-func (j job) Run(r, _ *worker.Runner) (any, error) { return j.measure(r) }
+func (j job) Run(r, _ *worker.Runner, _ func(*sim.Result)) (any, error) { return j.measure(r) }
 
 func (j job) measure(r *worker.Runner) (measurement, error) {
 	m := newMeter()

@@ -60,7 +60,7 @@ func (a *Announcer) Findings(findings []sweep.Finding) {
 			where = fmt.Sprint("seed ", f.Example.Seed)
 			a.announced = append(a.announced, f.ID)
 			// Make findingCommand return the seed's plain command, without a replay file or --shrink.
-			f.Recorded, f.Shrunk = nil, false
+			f.ReplayFile, f.Shrunk = "", false
 		}
 		command := findingCommand(&f)
 		if a.Command != nil && command != "" {
@@ -75,5 +75,6 @@ func (a *Announcer) Findings(findings []sweep.Finding) {
 
 // Found announces one failure. The command is empty if nothing reproduces the failure.
 func (a *Announcer) Found(id, where, command string) {
+	const noCommand = "no seed or replay file reproduces this by itself"
 	fmt.Fprintf(a.Out, "found %s in %s: %s\n", id, where, cmp.Or(command, noCommand))
 }

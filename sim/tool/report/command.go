@@ -1,6 +1,8 @@
 package report
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -55,7 +57,20 @@ func LimitCommand(e *sweep.LimitError, t *sweep.Total) string {
 	case e.Seeds.Len() == 1:
 		return SeedCommand(e.Seeds.From, t.Spec, known...)
 	}
-	return specCommand([]string{"sweep", "--seeds", e.Seeds.String()}, t.Spec, known...)
+	return sweepCommand(t, e.Seeds)
+}
+
+// RepeatCommand returns the command that repeats the sweep r, from the same first seed.
+func RepeatCommand(r *sweep.Result) string {
+	if r.Flags.For > 0 {
+		return sweepCommand(&r.Total, r.Range(), "--for", r.Flags.For.String())
+	}
+	return sweepCommand(&r.Total, r.Range())
+}
+
+// sweepCommand returns the command that sweeps the given seeds with t's settings, with any extra flags appended.
+func sweepCommand(t *sweep.Total, seeds sweep.Range, flags ...string) string {
+	return specCommand([]string{"sweep", "--seeds", seeds.String()}, t.Spec, append(KnownFlag(t.Known), flags...)...)
 }
 
 // ResultCommand returns a command that reproduces r from its seed. The command includes --known if the run needs it,
@@ -101,24 +116,41 @@ func specCommand(args []string, s sim.Spec, flags ...string) string {
 func Findings(results ...*sweep.Result) []sweep.Finding {
 	findings := sweep.Findings(results...)
 	for i := range findings {
-		findings[i].Command = findingCommand(&findings[i])
+		findings[i].Command = cmp.Or(findingCommand(&findings[i]), leadingSweepCommand(&findings[i], results))
 	}
 	return findings
 }
 
-// findingCommand returns a command that reproduces [sweep.Finding.Shown], or "" if there is none. The command uses a
-// seed if possible, because someone who reads the report on another machine may not have the replay file.
+// findingCommand returns a command that reproduces f in one run, or "" if there is none. It prefers the replay file,
+// because the code may have changed since the sweep, and the seed may then pass.
 func findingCommand(f *sweep.Finding) string {
 	switch {
 	case !f.Fails() || !session.Reproducible(&f.Example):
 		return ""
-	case showsFile(f):
+	case f.ReplayFile != "":
 		return ReplayCommand(f.ReplayFile, f.Example.Spec, KnownFlag(f.ReplayKnown)...)
-	case f.Shrunk:
+	}
+	return exampleCommand(f)
+}
+
+// exampleCommand returns the command that runs the seed of f's example, and shrinks it if the sweep did.
+func exampleCommand(f *sweep.Finding) string {
+	if f.Shrunk {
 		return ResultCommand(&f.Example) + " --shrink"
 	}
 	return ResultCommand(&f.Example)
 }
 
-// showsFile reports whether only f's replay file, and none of the sweep's seeds, gives the run that reports show.
-func showsFile(f *sweep.Finding) bool { return f.Runs == 0 || f.Recorded != nil && !f.Shrunk }
+// leadingSweepCommand returns the command that repeats a sweep up to f's example, or "" if no seed of the results hit
+// f. It uses a single job, so that every earlier seed runs in the same process.
+func leadingSweepCommand(f *sweep.Finding, results []*sweep.Result) string {
+	isExample := func(g sweep.Finding) bool {
+		return g.ID == f.ID && g.Example.Seed == f.Example.Seed && g.Example.Spec == f.Example.Spec
+	}
+	for _, r := range results {
+		if slices.ContainsFunc(r.Findings, isExample) {
+			return sweepCommand(&r.Total, sweep.Range{From: r.First, To: f.Example.Seed + 1}, "--jobs", "1")
+		}
+	}
+	return ""
+}

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -103,15 +102,14 @@ func WriteFindings(w io.Writer, findings []sweep.Finding, t *timeline.Timeline, 
 		fmt.Fprintf(w, "\n%s:\n", othersHeading)
 	}
 	for _, g := range others {
-		entry, command := "  "+g.String()+":", cmp.Or(g.Command, noCommand)
+		entry, command := "  "+g.String()+":", g.Command
 		separator := " "
 		if len(entry+separator+command) > trace.Columns {
 			separator = "\n    "
 		}
 		fmt.Fprintln(w, entry+separator+command)
 	}
-	fmt.Fprintf(w, "\n%s%s%s\n", line(headline(&first.Finding)+":"), findingText(&findings[0], t),
-		cmp.Or(first.Command, noCommand))
+	fmt.Fprintf(w, "\n%s%s%s\n", line(headline(&first.Finding)+":"), findingText(&findings[0], t), first.Command)
 }
 
 // findingText returns the full account of a failing finding. t is the timeline of its run, or nil.
@@ -126,8 +124,9 @@ func findingText(f *sweep.Finding, t *timeline.Timeline) string {
 	file, err := replay.Load(f.ReplayFile)
 	hasAccount := err == nil && strings.Contains(file.Comment, failPrefix)
 	// The comment describes the recorded run. A different failing step, or a Note, means that another run fails now,
-	// such as a fuzzed one.
-	if hasAccount && file.Step == f.Shown().Step && f.Note == "" {
+	// such as a fuzzed one. A file that this sweep wrote still gives its run.
+	isOwn := f.Runs > 0 && f.Recorded == nil
+	if hasAccount && (isOwn || file.Step == f.Shown().Step && f.Note == "") {
 		return notesText(f) + strings.TrimSuffix(file.Comment, "\n") + "\n"
 	}
 	return notesText(f) + logText(f.Shown()) + Describe(f.Shown())

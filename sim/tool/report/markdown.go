@@ -1,11 +1,11 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"strings"
 
+	"ticketing/model/trace"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -51,7 +51,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 		b.WriteString(listMarkdown(past, func(f *sweep.Finding) string { return escapeMarkdown(fileText(f)) }))
 	}
 
-	_, err := io.WriteString(w, b.String())
+	_, err := io.WriteString(w, trace.Inert(b.String()))
 	return err
 }
 
@@ -72,7 +72,7 @@ func (r *Report) failuresMarkdown() string {
 		return text
 	}
 	return text + "### " + othersHeading + "\n\n" + listMarkdown(groups[1:], func(g *group) string {
-		return escapeMarkdown(g.String()) + ": <code>" + escapeMarkdown(cmp.Or(g.Command, noCommand)) + "</code>"
+		return escapeMarkdown(g.String()) + ": <code>" + escapeMarkdown(g.Command) + "</code>"
 	}) + "\n"
 }
 
@@ -92,21 +92,15 @@ func codeBlock(text string) string {
 	return fmt.Sprintf("    %.*s\n\n", blockRunesMax, strings.ReplaceAll(strings.Trim(text, "\n"), "\n", "\n    "))
 }
 
+// commandBlock renders f's command. If that names a replay file, a seed's command comes first, because the reader of a
+// job summary has not downloaded the file yet.
 func commandBlock(f *sweep.Finding) string {
-	if f.Command == "" {
-		return ""
-	}
 	const (
 		reproduce = "To reproduce it with the same code:"
 		block     = "%s\n\n```sh\n%s\n```\n"
 	)
-	switch {
-	case f.Runs > 0 && showsFile(f):
-		// f.Command names a replay file that the reader may not have at that path, so give a seed's command too.
-		return fmt.Sprintf(block+"\n"+block,
-			reproduce, ResultCommand(&f.Example), "To repeat the earlier finding's run, which is shown here:", f.Command)
-	case f.Runs > 0 && f.ReplayFile != "":
-		return fmt.Sprintf(block+"\nIts replay file is %s.\n", reproduce, f.Command, escapeMarkdown(f.ReplayFile))
+	if f.Runs > 0 && f.ReplayFile != "" {
+		return fmt.Sprintf(block+"\n"+block, reproduce, exampleCommand(f), "Or from its replay file:", f.Command)
 	}
 	return fmt.Sprintf(block, reproduce, f.Command)
 }

@@ -45,8 +45,14 @@ func Read(dirs []string, steps []Step, night string) (*Report, error) {
 			default:
 				r.addHistory(result)
 			}
-			if isLatest {
-				origins = append(origins, origin{dir, result.Night, result.Began})
+			if !isLatest {
+				continue
+			}
+			origins = append(origins, origin{dir, result.Night, result.Began})
+			if isOtherNight(result.Night) {
+				if err := r.addWaiting(result); err != nil {
+					return nil, err
+				}
 			}
 		}
 	}
@@ -62,6 +68,22 @@ func Read(dirs []string, steps []Step, night string) (*Report, error) {
 	r.Findings = Findings(counted...)
 	slices.SortStableFunc(r.History, func(a, b Night) int { return b.Began.Compare(a.Began) })
 	return r, nil
+}
+
+// Waiting describes a directory of another night, whose replay files no sweep has seen pass.
+type Waiting struct {
+	Dir     string
+	Files   []string // see [sweep.Result.Waiting]
+	Command string   // runs the directory's replay files
+}
+
+// addWaiting adds the directory of s to r.Waiting, if it holds findings.
+func (r *Report) addWaiting(s *sweep.Result) error {
+	files, err := s.Waiting()
+	if files != nil {
+		r.Waiting = append(r.Waiting, Waiting{s.Dir, files, ReplayCommand(s.Dir, s.Spec, KnownFlag(s.Known)...)})
+	}
+	return err
 }
 
 // setNight fills in the fields that describe the report's nightly run, given the origins of all sweeps and steps.

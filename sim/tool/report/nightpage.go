@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"ticketing/sim"
-	"ticketing/sim/property"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
@@ -169,26 +168,20 @@ func (r *Report) FirstTimeline() *timeline.Timeline {
 	return r.pages[0].Timeline
 }
 
-// DrawFinding returns the page of the run that illustrates a finding. It returns nil if s cannot run the finding's
-// replay file, or does not get the run that the finding describes, as can happen with a different build.
+// DrawFinding returns the page of the run in a finding's replay file. It returns nil if s cannot run the file, or does
+// not get the finding's failure, as can happen with a different build.
 func DrawFinding(s *session.Session, f *sweep.Finding) (*Run, error) {
 	file, err := replay.Load(f.ReplayFile)
 	if err != nil || !f.Fails() || !s.CanRun(file.Spec) {
 		return nil, nil
 	}
 	s.Known = f.ReplayKnown
-	// An unshrunk file holds the first example that the sweep found. Run the simplest example's seed instead.
-	if f.Runs > 0 && f.Recorded == nil {
-		file, s.Known = replay.OfSeed(&f.Example), f.Example.Known
-	}
 	// Session.Replay also fuzzes the file, which matters if only a fuzzed run reproduces the failure.
 	again, err := s.Replay(file, false)
 	if err != nil {
 		return nil, err
 	}
-	got, want := &again.Result, f.Shown()
-	isSame := got.Step == want.Step && got.At == want.At || property.NeedsRepeat(want.Property)
-	if !again.State.Fails() || got.ID() != want.ID() || !isSame {
+	if !again.State.Fails() || again.Result.ID() != f.ID {
 		return nil, nil
 	}
 	run, err := Explain(s, again.File)

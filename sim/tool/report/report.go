@@ -38,6 +38,9 @@ type Report struct {
 	OtherNights []string
 	Mixed       bool
 
+	// Waiting lists the sweep directories that do not count, but still hold findings. They make the report incomplete.
+	Waiting []Waiting
+
 	History []Night // earlier nightly runs, latest first; they never affect the verdict
 
 	pages [runPagesMax]*Run // by index in Findings; nil for a finding without a page; see DrawFindings

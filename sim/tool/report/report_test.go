@@ -19,6 +19,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/scenario"
+	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
 	"ticketing/sim/tool/replay"
@@ -100,14 +101,26 @@ func TestReportsOmitWhatClientLacks(t *testing.T) {
 	}
 }
 
+func TestSizeNamesLoweredLimits(t *testing.T) {
+	var h trace.Header
+	c := sim.Config{Spec: sim.Spec{Scenario: "capacity", Ops: 2}, Start: func(got *trace.Header) { h = *got }}
+	seedtest.Find(t, 1000, "lowers MaxHeld", func(seed uint64) bool {
+		_, err := sim.Run(seed, c)
+		require.NoError(t, err)
+		return slices.Contains(h.Parameters, trace.Parameter{Group: "tuning", Name: "MaxHeld", Value: "1"})
+	})
+	require.Regexp(t, `(?s)1 client with .*MaxHeld=1\b`, SizeText(&sim.Result{}, 1, 1, h.Limits, 0))
+}
+
 func TestOnlyFailuresHaveCommands(t *testing.T) {
 	example := sim.Result{Seed: 7, Spec: sim.Spec{Scenario: scenario.Mixed(7)}}
-	f := &sweep.Finding{Runs: 1, ReplayFile: "/findings/a.replay", Example: example}
+	f := &sweep.Finding{Runs: 1, Example: example}
 	require.Equal(t, "go run ./cmd/ticketsim run 7", findingCommand(f))
 	f.Recorded, f.Shrunk = &sim.Result{}, true
 	require.Equal(t, "go run ./cmd/ticketsim run 7 --shrink", findingCommand(f))
-	f.Shrunk = false // The file comes from an earlier sweep.
+	f.ReplayFile = "/findings/a.replay"
 	require.Equal(t, "go run ./cmd/ticketsim run /findings/a.replay", findingCommand(f))
+	f.Shrunk = false // The file comes from an earlier sweep.
 	require.NotContains(t, headline(f), "seed")
 
 	f.Runs, f.Recorded, f.Replay = 0, nil, session.StillFails

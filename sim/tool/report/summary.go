@@ -90,7 +90,7 @@ func otherFailureRows(findings []sweep.Finding) []row {
 	for _, f := range findings {
 		if id := f.Example.Property; f.IsLimit() {
 			unknown[id] += f.Runs
-		} else if rule.SetOf(id) == 0 && !property.OfHistory(id) {
+		} else if f.Runs > 0 && rule.SetOf(id) == 0 && !property.OfHistory(id) {
 			failed[id] += f.Runs
 		}
 	}

@@ -20,12 +20,12 @@ import (
 
 // RunText returns the account of a run that did not pass: its size, its events, and then its explanation.
 func RunText(t *timeline.Timeline) string {
-	return SizeText(&t.Result, t.Run.Nodes, t.Run.Clients, t.Run.Shrunk) + t.Text() + ExplanationText(t)
+	return SizeText(&t.Result, t.Run.Nodes, t.Run.Clients, t.Run.Limits, t.Run.Shrunk) + t.Text() + ExplanationText(t)
 }
 
-// SizeText returns the line that gives a run's size and the faults that occur in it. shrunkFrom is the number of steps
-// before shrinking, or 0.
-func SizeText(r *sim.Result, nodes, clients int, shrunkFrom int64) string {
+// SizeText returns the line that gives a run's size and the faults that occur in it. For limits, see [trace.Header].
+// shrunkFrom is the number of steps before shrinking, or 0.
+func SizeText(r *sim.Result, nodes, clients int, limits []string, shrunkFrom int64) string {
 	length := Plural(r.Length(), "step")
 	// Length stops at the violation, but a run continues after a check catches a deliberate server fault.
 	if !r.Fails() {
@@ -46,6 +46,9 @@ func SizeText(r *sim.Result, nodes, clients int, shrunkFrom int64) string {
 		faults = "faults: " + strings.Join(names, ", ")
 	}
 	cluster := Plural(nodes, "node") + ", " + Plural(clients, "client")
+	if limits != nil {
+		cluster += " with " + strings.Join(limits, ", ")
+	}
 	return trace.Wrap(length+"; "+cluster+"; "+faults, 4)
 }
 
@@ -128,8 +131,6 @@ func Comment(s *session.Session, f *replay.File, res *sim.Result) (string, error
 	return RunText(events), nil
 }
 
-const noCommand = "no seed or replay file reproduces this by itself"
-
 // headline summarizes a finding in a few words, such as "12 runs fail like seed 7" or "no longer reproduces".
 func headline(f *sweep.Finding) string {
 	if f.Fails() || f.Replay == session.Unreadable {
@@ -141,7 +142,7 @@ func headline(f *sweep.Finding) string {
 // frequency says how often a finding failed, and names its example.
 func frequency(f *sweep.Finding) string {
 	example := fmt.Sprint("seed ", f.Example.Seed)
-	if showsFile(f) {
+	if f.Recorded != nil && !f.Shrunk {
 		example = "an earlier finding"
 	}
 	switch {

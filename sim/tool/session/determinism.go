@@ -18,13 +18,19 @@ const symptomNotReproducible = "only-within-the-sweep"
 func Reproducible(r *sim.Result) bool { return r.Symptom != symptomNotReproducible }
 
 // CheckDeterminism verifies a passing result by rerunning its seed, and calls [Session.Reconcile] if the runs differ.
+// Reconciling takes many runs and may be abandoned, so the difference is first passed to the failed function.
+//
 // The second run periodically switches to a copy of the cluster, to test copying too. To expose state that the
 // simulator keeps between runs, use a different Session from the one that performed the first run.
-func (s *Session) CheckDeterminism(first sim.Result) (sim.Result, error) {
+func (s *Session) CheckDeterminism(first sim.Result, failed func(*sim.Result)) (sim.Result, error) {
 	second, err := s.Run(first.Seed, sim.Config{Spec: first.Spec, CloneEvery: first.CloneInterval()})
 	if err != nil || first.SameRun(&second) {
 		return first, err
 	}
+	difference := first
+	worker.SetFailure(&difference, sim.Violation, adapter.PropertyDeterminism,
+		"two runs of this seed differ", describe("first", &first), describe("second", &second))
+	failed(&difference)
 	return s.Reconcile(first, second)
 }
 
@@ -91,8 +97,12 @@ func unrepeatable(first, second sim.Result) sim.Result {
 	}
 	worker.SetFailure(&first, verdict, id,
 		"this failure does not recur when the seed runs alone: it depends on earlier runs or on chance",
-		fmt.Sprintf("first run: %s in step %d, hash %v", first.ID(), first.Step, first.Hash),
-		fmt.Sprintf("second run: %s in step %d, hash %v", second.ID(), second.Step, second.Hash))
+		describe("first", &first), describe("second", &second))
 	first.Symptom = symptomNotReproducible
 	return first
+}
+
+// describe returns a line of evidence about one of two runs that differ.
+func describe(ordinal string, r *sim.Result) string {
+	return fmt.Sprintf("%s run: %s in step %d, hash %v", ordinal, r.ID(), r.Step, r.Hash)
 }

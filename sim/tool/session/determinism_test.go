@@ -113,8 +113,10 @@ func TestSimulatorIsBlamed(t *testing.T) {
 	res, err := s.Run(1, sim.Config{Spec: shortRun})
 	require.NoError(t, err)
 	res.Hash++
-	res, err = s.CheckDeterminism(res)
+	var early string
+	res, err = s.CheckDeterminism(res, func(r *sim.Result) { early = r.ID() })
 	require.NoError(t, err)
+	require.Equal(t, "client-determinism", early)
 	require.Equal(t, sim.InternalError, res.Verdict)
 
 	// The clients cannot know that only the first run has callers who cancel.

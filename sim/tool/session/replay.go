@@ -81,6 +81,8 @@ func containsID(runs []replay.Recording, id string) bool {
 // violates any property.
 //
 // Known violations fail neither the recorded run nor the fuzzed runs, even if f records one of them; see [Accepted].
+//
+// After an error, the result holds only the failures that were found until then.
 func (s *Session) Replay(f *replay.File, repeat bool) (Replayed, error) {
 	_, err := s.runner.Spec(f.Spec)
 	if !s.CanRun(f.Spec) {
@@ -118,11 +120,11 @@ func (s *Session) Replay(f *replay.File, repeat bool) (Replayed, error) {
 // fuzz returns the outcome of f's fuzzed runs, given that its own run passed.
 func (s *Session) fuzz(f *replay.File, own replay.Recording) (Replayed, error) {
 	x, err := s.newSearch(f, &own)
-	if err == nil {
-		err = x.run()
-	}
 	if err != nil {
 		return Replayed{}, err
+	}
+	if err = x.run(); err != nil && x.failure == nil {
+		return Replayed{Others: x.others}, err
 	}
 
 	r := Replayed{State: Passes, Fuzzed: true, Recording: own, Others: x.others}
@@ -132,7 +134,7 @@ func (s *Session) fuzz(f *replay.File, own replay.Recording) (Replayed, error) {
 			r.State = StillFails
 		}
 		r.Why = fmt.Sprintf("the recorded run passes, but fuzzed run %d does not", x.failedRun)
-		return r, nil
+		return r, err
 	}
 	if len(r.Others) > 0 {
 		r.Recording = r.Others[0]
@@ -224,17 +226,17 @@ func (x *search) run() error {
 			continue
 		}
 		run, err := x.record(res, c.Source)
+		if isOther {
+			x.others = append(x.others, run)
+		} else {
+			x.failure, x.failedRun = &run, x.runs
+		}
 		if err != nil {
 			return err
 		}
-		if isOther {
-			x.others = append(x.others, run)
-			continue
-		}
-		x.failure, x.failedRun = &run, x.runs
 		// Keep searching if the recording does not reproduce the failure. This can happen when a Locator forced the
 		// preemptions, because a replay uses only the recorded draws.
-		if _, steered := c.Source.(*cluster.Locator); !steered || run.File.Expects(res) {
+		if _, steered := c.Source.(*cluster.Locator); !isOther && (!steered || run.File.Expects(res)) {
 			break
 		}
 	}
@@ -346,7 +348,8 @@ func (x *search) preemptionSource(branch *choice.Branch, number int) *cluster.Lo
 	return l
 }
 
-// record repeats the latest fuzzed run to record it. res is its result, and source supplied its draws.
+// record repeats the latest fuzzed run to record it. res is its result, and source supplied its draws. After an error,
+// the recording has the file that was fuzzed, because that file still leads to the failure.
 func (x *search) record(res sim.Result, source choice.Source) (replay.Recording, error) {
 	seed, c := x.fuzzedRun(x.runs)
 	if locator, ok := source.(*cluster.Locator); ok {
@@ -356,7 +359,7 @@ func (x *search) record(res sim.Result, source choice.Source) (replay.Recording,
 	}
 	file, _, err := replay.Record(x.session, seed, c)
 	if err != nil {
-		return replay.Recording{}, err
+		return replay.Recording{Result: res, File: x.file}, err
 	}
 	file.ShrunkFrom, res.ShrunkFrom = x.file.ShrunkFrom, x.file.ShrunkFrom
 	return replay.Recording{Result: res, File: file}, nil

@@ -78,6 +78,21 @@ func Interruptible(ctx context.Context, a *adapter.Adapter) *adapter.Adapter {
 	return &interruptible
 }
 
+// grace is how long the runs of a [Lingering] adapter may go on. Almost every run ends far sooner, and whoever sent a
+// signal waits longer before killing the process.
+const grace = 3 * time.Second
+
+// Lingering returns a copy of an [Interruptible] adapter, whose runs are abandoned only three seconds after the
+// interruption. Use it for the runs that save what was found before. Any other adapter is returned unchanged.
+func Lingering(a *adapter.Adapter) *adapter.Adapter {
+	if a.Interrupt == nil {
+		return a
+	}
+	ctx, abandon := context.WithCancel(context.WithoutCancel(a.Interrupt))
+	context.AfterFunc(a.Interrupt, func() { time.AfterFunc(grace, abandon) })
+	return Interruptible(ctx, a)
+}
+
 // Debugged reports whether this process was started by a debugger or another tracer, such as strace. Set the
 // environment variable TICKETING_DEBUGGER to 1 or 0 to override the detection.
 func Debugged() bool { return worker.Debugged() }

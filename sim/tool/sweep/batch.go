@@ -8,6 +8,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/host"
+	"ticketing/sim/internal/scenario"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/internal/worker"
 	"ticketing/sim/tool/session"
@@ -28,24 +29,28 @@ func init() {
 }
 
 // Run runs b inside a worker process. It implements [worker.Batch].
-func (b batch) Run(primary, verifier *worker.Runner) (any, error) {
-	return b.runOn(primary, verifier)
+func (b batch) Run(primary, verifier *worker.Runner, failed func(*sim.Result)) (any, error) {
+	return b.runOn(primary, verifier, failed)
 }
 
 // runOn runs the batch on the primary runner and returns the combined results. To check determinism, it reruns the
-// sweep's first seeds and a sample of the others on the verifier, if they pass.
-func (b batch) runOn(primary, verifier *worker.Runner) (sum Sum, err error) {
+// sweep's first seeds and a sample of the others on the verifier, if they pass. It passes the first run of each finding
+// to the failed function.
+func (b batch) runOn(primary, verifier *worker.Runner, failed func(*sim.Result)) (sum Sum, err error) {
 	first, second := session.On(primary, b.Known), session.On(verifier, b.Known)
 	for seed := b.Seeds.From; seed < b.Seeds.To; seed++ {
 		res, err := first.Run(seed, sim.Config{Spec: b.Spec})
 		if err == nil && !res.Fails() && b.checksDeterminism(seed) {
-			res, err = second.CheckDeterminism(res)
+			res, err = second.CheckDeterminism(res, failed)
 		}
 		if err != nil {
 			return Sum{}, err
 		}
 
-		sum.addResult(&res)
+		findings := len(sum.Findings)
+		if sum.addResult(&res); len(sum.Findings) > findings {
+			failed(&res)
+		}
 		if b.UntilFailure && sum.Failed() > 0 {
 			break
 		}
@@ -74,6 +79,7 @@ type batchRunner struct {
 	verifier *worker.Runner // reruns seeds to check determinism; its coverage probes do not count
 
 	examined map[string]examination // keyed by finding ID
+	observed Sum                    // what is left of the current batch if it is abandoned; see [Sum.addUncounted]
 }
 
 func newBatchRunner(a *adapter.Adapter, known spec.Known) *batchRunner {
@@ -87,10 +93,18 @@ func (w *batchRunner) close() {
 	w.verifier.Close()
 }
 
+// observe notes a failure in the current batch.
+func (w *batchRunner) observe(res *sim.Result) {
+	if session.Untestable(res) == nil {
+		w.observed.addUncounted(findingOf(res))
+	}
+}
+
 // run runs a batch and then reruns its findings to confirm them. If a seed crashes the worker process, run stops after
 // that seed. Any returned error wraps session.ErrWorker or session.ErrDriver, or is a [LimitError]. The sum is valid
 // even then.
 func (w *batchRunner) run(b batch) (sum Sum, err error) {
+	w.observed = Sum{}
 	crashed := false
 	switch {
 	case b.Driver != "":
@@ -98,7 +112,7 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 	case w.primary.UsesWorker():
 		sum, crashed, err = w.runInWorker(b)
 	default:
-		sum, err = b.runOn(w.primary, w.verifier)
+		sum, err = b.runOn(w.primary, w.verifier, w.observe)
 	}
 	if crashed {
 		sum.Crashes = 1
@@ -106,8 +120,8 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 	if !host.Reached(err) {
 		err = cmp.Or(w.examineFindings(&sum), err)
 	}
-	if host.Reached(err) { // Discard the partial sum, because a continued sweep reruns the whole batch.
-		return Sum{}, &LimitError{Err: err, Seeds: b.Seeds}
+	if host.Reached(err) { // Count none of the seeds, because a continued sweep reruns the whole batch.
+		return w.observed, &LimitError{Err: err, Seeds: b.Seeds}
 	}
 	return sum, err
 }
@@ -117,7 +131,7 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 //
 // Like crashes, driver hangs are slow to detect, so we count them toward worker.CrashesMax.
 func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
-	sum, err = b.runOn(w.primary, w.verifier)
+	sum, err = b.runOn(w.primary, w.verifier, w.observe)
 	for i := range sum.Findings {
 		res := &sum.Findings[i].Example
 		if err := session.Untestable(res); err != nil {
@@ -131,17 +145,19 @@ func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
 // runInWorker runs a batch in the worker process. If the process crashes, runInWorker finds the offending seed and
 // returns the sum up to and including that seed.
 func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
-	whole, crash, err := w.primary.RunBatch(b)
+	whole, crash, err := w.primary.RunBatch(b, w.observe)
 	if err != nil {
 		return Sum{}, false, err
 	}
-	if crash == "" {
+	if crash == nil {
 		return whole.(Sum), false, nil
 	}
+	crash.Spec, crash.Known = scenario.ForSeed(b.Spec, crash.Seed), b.Known
+	w.observe(crash)
 
 	if b.Seeds.Len() == 1 {
 		// Rerun the seed through session.Session.Run, which locates the crash and converts it to a result.
-		sum, err = b.runOn(w.primary, w.verifier)
+		sum, err = b.runOn(w.primary, w.verifier, w.observe)
 	} else {
 		// The partial sum was lost in the crash. Run the seeds one by one to rebuild it and find the culprit.
 		sum, err = w.runOneByOne(b)
@@ -151,7 +167,7 @@ func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 	// That seed's result may not show the crash, because an earlier failed check takes precedence.
 	if err == nil && sum.Failed() == 0 {
 		return Sum{}, false, fmt.Errorf("%w on seeds %v, but the crash did not recur when the seeds were rerun: %s",
-			session.ErrWorker, b.Seeds, crash)
+			session.ErrWorker, b.Seeds, crash.Evidence[0])
 	}
 	return sum, true, err
 }

@@ -1,9 +1,11 @@
 package sweep
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -30,6 +32,8 @@ type savedFile struct {
 	known    spec.Known  // see Finding.ReplayKnown
 	run      *sim.Result // see Finding.Recorded; nil if the file holds the run of one of this sweep's seeds
 	seedOnly bool
+
+	awaitsDraws bool // this sweep saved the seed, and has yet to try a recording
 }
 
 // replay runs every replay file in the directory and saves the outcomes in the Result. Any other failure that turns up
@@ -43,45 +47,43 @@ func (s *store) replay(ctx context.Context) error {
 		return err
 	}
 	var others []otherFailure
+	var stopped error
 	s.result.Replayed = nil
 	for _, e := range entries {
-		isHidden := strings.HasPrefix(e.Name(), ".") // such as an editor's lock file
-		if isHidden || filepath.Ext(e.Name()) != replayExt || ctx.Err() != nil {
+		if !isReplayFile(e) || ctx.Err() != nil || stopped != nil {
 			continue
 		}
 		f, found, err := s.runFile(e.Name())
-		if err != nil {
-			return limitInFile(err, s.path(e.Name()))
+		if err == nil || f.Fails() {
+			s.result.Replayed = append(s.result.Replayed, f)
 		}
-		s.result.Replayed = append(s.result.Replayed, f)
 		for _, run := range found {
 			others = append(others, otherFailure{run, e.Name()})
 		}
-		if err := s.save(); err != nil {
-			return err
-		}
+		stopped = cmp.Or(limitInFile(err, s.path(e.Name())), s.save())
 	}
 
 	for _, other := range others {
-		if _, hasFile := s.files[other.Result.ID()]; hasFile {
-			continue
-		}
-		if err := s.saveOther(other); err != nil {
-			return limitInFile(err, s.path(other.foundIn))
+		if _, hasFile := s.files[other.Result.ID()]; !hasFile {
+			stopped = cmp.Or(stopped, limitInFile(s.saveOther(other), s.path(other.foundIn)))
 		}
 	}
 	// A continued sweep may have been killed before it saved a file. Only a complete replay shows which are missing.
-	if ctx.Err() == nil {
-		if err := s.saveFindings(); err != nil {
-			return err
-		}
+	if stopped == nil && ctx.Err() == nil {
+		stopped = s.saveFindings()
 	}
-	return s.save()
+	return cmp.Or(stopped, s.save())
+}
+
+// isReplayFile reports whether a sweep runs the given entry of its directory. It skips hidden files, such as an
+// editor's lock file.
+func isReplayFile(e fs.DirEntry) bool {
+	return filepath.Ext(e.Name()) == replayExt && !strings.HasPrefix(e.Name(), ".")
 }
 
 // runFile replays the named file. It returns the outcome as a Finding, along with any unrelated failures found during
 // the replay. A file that still reproduces its failure is added to s.files, so that the sweep does not save a second
-// file for the same failure.
+// file for the same failure. After an error, the results hold only the failures that were found until then.
 func (s *store) runFile(name string) (f Finding, others []replay.Recording, err error) {
 	f = Finding{ID: name, ReplayFile: name, Replay: session.Unreadable}
 	f.Example.Verdict = sim.Unknown
@@ -94,8 +96,8 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 	runner := s.session.Fresh()
 	defer runner.Close()
 	r, err := runner.Replay(file, false)
-	if err != nil {
-		return f, nil, err
+	if err != nil && !r.State.Fails() {
+		return f, r.Others, err
 	}
 	f.Replay, f.Note, f.ReplayKnown = r.State, r.Why, r.Result.Known
 	if r.Fuzzed { // We do not know which known violations the fuzzed runs hit, so keep the whole list.
@@ -113,8 +115,9 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 		// Use the recorded failure as the example, since a passing result would not show what was fixed.
 		r.Result = sim.Result{Spec: file.Spec, Verdict: file.Verdict, Property: file.Property, Symptom: file.Symptom}
 	case file.Expects(r.Result):
-		saved := savedFile{name: name, known: f.ReplayKnown, seedOnly: file.Seeded}
-		if !slices.Contains(s.result.Written, name) {
+		isOwn := slices.Contains(s.result.Written, name)
+		saved := savedFile{name: name, known: f.ReplayKnown, seedOnly: file.Seeded, awaitsDraws: isOwn && file.Seeded}
+		if !isOwn {
 			saved.run = abridge(r.Result)
 		}
 		s.files[r.Result.ID()] = saved
@@ -124,7 +127,7 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 	if r.Result.Verdict == sim.Pass { // A passing run has no failure ID, so identify the finding by its file.
 		f.ID = name
 	}
-	return f, r.Others, nil
+	return f, r.Others, err
 }
 
 // An otherFailure is one of the [session.Replayed.Others] of the named replay file.
@@ -134,40 +137,48 @@ type otherFailure struct {
 }
 
 // saveOther adds a finding for a failure that was found while checking an earlier finding, and saves its run.
-func (s *store) saveOther(other otherFailure) error {
+func (s *store) saveOther(other otherFailure) (err error) {
 	f := Finding{ReplayFile: other.foundIn, ReplayKnown: s.session.Known, Replay: session.FailsDifferently}
 	f.Note = "found while checking an earlier finding"
 	f.setExample(&other.Result)
 
-	// A fuzzed run has no seed. If its recording does not fail like it, only the earlier file leads to the failure.
+	// A fuzzed run has no seed. Without a recording that fails like it, only the earlier file leads to the failure.
 	if other.File.Expects(other.Result) {
-		f.ReplayFile, f.ReplayKnown, f.Replay = s.newFileName(&other.Result), other.Result.Known, session.StillFails
-		f.SeedOnly = other.File.Seeded
-		runner := s.session.Fresh()
+		name := s.newFileName(&other.Result)
+		runner := s.recorder.Fresh()
 		defer runner.Close()
-		if err := s.saveRun(runner, f.ReplayFile, other.Recording, ""); err != nil {
-			return err
+		if err = s.saveRun(runner, name, other.Recording, ""); err == nil {
+			f.ReplayFile, f.ReplayKnown, f.Replay = name, other.Result.Known, session.StillFails
+			f.SeedOnly = other.File.Seeded
+			s.files[f.ID] = savedFile{name: name, known: f.ReplayKnown, run: abridge(other.Result), seedOnly: f.SeedOnly}
 		}
-		s.files[f.ID] = savedFile{f.ReplayFile, f.ReplayKnown, abridge(other.Result), f.SeedOnly}
 	}
 	s.result.Replayed = append(s.result.Replayed, f)
-	return nil
+	return err
 }
 
 // saveFindings makes sure that a replay file reproduces each of the seeds' findings, and stores its name in the
 // finding. A finding gets no file if it is a limit or is not [session.Reproducible].
+//
+// Every new file first gets its seed, which needs no run, because the sweep may be stopped during a recording.
 func (s *store) saveFindings() error {
 	// Copy the findings before editing them, because the scheduler's running total shares the slice.
 	s.result.Findings = slices.Clone(s.result.Findings)
 	findings := s.result.Findings
 	for i := range findings {
-		s.link(&findings[i])
-	}
-	for i, f := range findings {
-		if f.ReplayFile != "" || f.IsLimit() || !session.Reproducible(&f.Example) {
+		f := &findings[i]
+		if s.link(f); f.ReplayFile != "" || f.IsLimit() || !session.Reproducible(&f.Example) {
 			continue
 		}
-		if err := s.saveExample(&findings[i]); err != nil {
+		if err := s.saveSeed(f); err != nil {
+			return err
+		}
+	}
+	for i, f := range findings {
+		if f.ReplayFile == "" || !s.files[f.ID].awaitsDraws {
+			continue
+		}
+		if err := s.saveDraws(&findings[i]); err != nil {
 			return limitInSeeds(err, f.seeds())
 		}
 	}
@@ -184,18 +195,23 @@ func (s *store) link(f *Finding) {
 	f.Shrunk, f.ShrinkNote = false, ""
 }
 
-// saveExample records f's example and saves it in a new file.
-func (s *store) saveExample(f *Finding) error {
-	// Claim the name first. If the sweep is killed just after writing the file, its continuation may still shrink it.
-	f.ReplayFile = s.newFileName(&f.Example)
-	if !slices.Contains(s.result.Written, f.ReplayFile) {
-		s.result.Written = append(s.result.Written, f.ReplayFile)
-	}
-	if err := s.save(); err != nil {
+// saveSeed saves the seed of f's example in a new file.
+func (s *store) saveSeed(f *Finding) error {
+	name, run := s.newFileName(&f.Example), replay.Recording{Result: f.Example, File: replay.OfSeed(&f.Example)}
+	if err := s.saveRun(s.recorder, name, run, "the sweep stopped before it recorded the run"+onlyItsSeed); err != nil {
 		return err
 	}
+	s.files[f.ID] = savedFile{name: name, known: f.Example.Known, seedOnly: true, awaitsDraws: true}
+	s.link(f)
+	if !slices.Contains(s.result.Written, name) {
+		s.result.Written = append(s.result.Written, name)
+	}
+	return s.save()
+}
 
-	runner := s.sessionFor(f)
+// saveDraws replaces the seed in f's file with a recording of f's example.
+func (s *store) saveDraws(f *Finding) error {
+	runner := sessionFor(s.recorder, f)
 	defer runner.Close()
 	run, note, err := recordExample(runner, f)
 	if err != nil {
@@ -206,30 +222,30 @@ func (s *store) saveExample(f *Finding) error {
 	}
 	s.files[f.ID] = savedFile{name: f.ReplayFile, known: run.Result.Known, seedOnly: run.File.Seeded}
 	s.link(f)
-	return nil
+	return s.save()
 }
 
-// sessionFor returns a new session for the runs of f's example. The caller must close it.
-func (s *store) sessionFor(f *Finding) *session.Session {
-	runner := s.session.Fresh()
-	// The finding's command passes only the example's known entries to --known. Use the same list, so that the command
-	// shrinks to the same run as we do.
+// sessionFor returns a fresh copy of a session, for the runs of f's example. The caller must close it.
+func sessionFor(template *session.Session, f *Finding) *session.Session {
+	runner := template.Fresh()
+	// Use only the example's known entries, as its seed's command does, so that the command shrinks to the same run.
 	runner.Known = f.Example.Known
 	return runner
 }
 
+const onlyItsSeed = ", so the file stores only its seed, which is valid only for this code"
+
 // recordExample records f's example. If the file can hold only the seed, the note says why.
 func recordExample(runner *session.Session, f *Finding) (run replay.Recording, note string, err error) {
-	const consequence = ", so the file stores only its seed, which is valid only for this code"
 	run.File, run.Result, err = replay.Record(runner, f.Example.Seed, session.ConfigOf(&f.Example))
 	switch {
 	case err != nil:
 		return run, "", err
 	case run.Result.ID() != f.ID:
-		note = "the recording ended with " + run.Result.ID() + consequence
+		note = "the recording ended with " + run.Result.ID() + onlyItsSeed
 		run.File, run.Result = replay.OfSeed(&f.Example), f.Example
 	case run.File.Seeded:
-		note = "the run is too long to record" + consequence
+		note = "the run is too long to record" + onlyItsSeed
 	}
 	return run, note, nil
 }
@@ -293,7 +309,7 @@ func (s *store) saveShrunk(ctx context.Context, f *Finding) error {
 	if err != nil || ctx.Err() != nil { // If the user has deleted or damaged the file, leave it that way.
 		return nil
 	}
-	runner := s.sessionFor(f)
+	runner := sessionFor(s.session, f)
 	defer runner.Close()
 
 	// Some runs, such as crashes, cannot be shrunk. Their recording may still be shorter than the file.

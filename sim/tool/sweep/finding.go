@@ -18,7 +18,7 @@ import (
 // file that the sweep ran first. A run with several failures counts only toward the finding for its first failure.
 type Finding struct {
 	ID           string            `json:"id"`
-	Runs         uint64            `json:"runs"`                    // number of failing seeds
+	Runs         uint64            `json:"runs"`                    // failing seeds; see [Sum.Findings] for 0
 	Scenarios    map[string]uint64 `json:"scenarios,omitempty"`     // the failing runs by scenario
 	FaultyServer bool              `json:"faulty_server,omitempty"` // the server misbehaved in every failing run
 	Example      sim.Result        `json:"example"`                 // the simplest failing run, or ReplayFile's run
@@ -42,7 +42,7 @@ type Finding struct {
 	Commit string   `json:"commit,omitempty"`
 	Build  sim.Hash `json:"build,omitzero"`
 
-	// Command is a shell command that reproduces [Finding.Shown], or empty if there is none. Package report sets it.
+	// Command is a shell command that reproduces the finding, or empty if it does not fail. Package report sets it.
 	Command string `json:"command,omitempty"`
 }
 
@@ -85,10 +85,12 @@ func abridge(r sim.Result) *sim.Result {
 	return &r
 }
 
-// betterExample reports whether f's example run is a better illustration of the failure than g's. A run in which the
-// server behaved correctly is preferred. Ties go to the run that fails in fewer steps, and then to the lower seed.
+// betterExample reports whether f's example run is a better illustration of the failure than g's. A run that was
+// counted is preferred, because it was also confirmed, and then one in which the server behaved correctly. Ties go to
+// the run that fails in fewer steps, and then to the lower seed.
 func (f *Finding) betterExample(g *Finding) bool {
 	return cmp.Or(
+		trueFirst(f.Runs > 0, g.Runs > 0),
 		trueFirst(!f.FaultyServer, !g.FaultyServer),
 		cmp.Compare(f.Example.Step, g.Example.Step),
 		cmp.Compare(f.Example.Seed, g.Example.Seed)) < 0
@@ -112,6 +114,17 @@ func (s *Sum) addFindings(findings ...Finding) {
 		}
 		kept.Runs += f.Runs
 		kept.Scenarios = summary.AddCounts(kept.Scenarios, f.Scenarios)
+	}
+}
+
+// addUncounted adds findings in seeds that s does not cover. It leaves their runs out, because a continued sweep will
+// repeat and count them.
+func (s *Sum) addUncounted(findings ...Finding) {
+	for _, f := range findings {
+		if !f.IsLimit() {
+			f.Runs, f.Scenarios = 0, nil
+			s.addFindings(f)
+		}
 	}
 }
 

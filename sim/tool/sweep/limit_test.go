@@ -1,7 +1,6 @@
 package sweep_test
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -114,67 +113,27 @@ func TestLimitInAnyRunLeavesNoTrace(t *testing.T) {
 // A hooked client calls a function whenever it starts.
 type hooked struct {
 	*core.Client
-	onStart func()
+	onStart func(*adapter.Setup)
 }
 
 func (c hooked) Start(now trace.Time, s *adapter.Setup) error {
-	c.onStart()
+	c.onStart(s)
 	return c.Client.Start(now, s)
 }
 
 func (c hooked) CopyFrom(src adapter.Client) { c.Client.CopyFrom(src.(hooked).Client) }
 
 // withHook returns a copy of a, with few repetitions and little shrinking, whose clients call onStart.
-func withHook(a *adapter.Adapter, onStart func()) *adapter.Adapter {
+func withHook(a *adapter.Adapter, onStart func(*adapter.Setup)) *adapter.Adapter {
 	copied := *a
 	copied.Cost, copied.ShrinkSteps = 64, 4000
 	copied.New = func() adapter.Client { return hooked{a.New().(*core.Client), onStart} }
 	return &copied
 }
 
-// Whichever run is in progress when a sweep is interrupted, no later run starts, and the interruption is neither an
-// error nor a finding. Once the sweep is continued, it leaves the same files as if nothing had happened.
-func TestInterruptionAbandonsAnyRun(t *testing.T) {
-	buggy, first := buggyCore(t)
-	var starts atomic.Int64
-	twice := func(interruptAt int64) map[string]string {
-		dir := t.TempDir()
-		starts.Store(0)
-		for finished := 0; finished < 2; { // The second sweep replays the findings of the first.
-			ctx, interrupt := context.WithCancel(t.Context())
-			defer interrupt()
-			r, err := planOf(dir, first, withHook(buggy, func() {
-				if starts.Add(1) == interruptAt {
-					interrupt()
-				}
-			})).Run(ctx)
-			require.NoError(t, err)
-			for _, f := range sweep.Findings(r) {
-				require.Equal(t, sim.Violation, f.Example.Verdict, f.ID)
-				require.NotEqual(t, adapter.PropertyDeterminism, f.Example.Property)
-				if f.ReplayFile != "" {
-					require.FileExists(t, f.ReplayFile)
-				}
-			}
-			if ctx.Err() == nil {
-				finished++
-				continue
-			}
-			require.Nil(t, r.Verdict)
-			require.Equal(t, interruptAt, starts.Load())
-		}
-		return replayFiles(t, dir)
-	}
-
-	want := twice(0)
-	for n := range starts.Load() {
-		require.Equal(t, want, twice(n+1), "start %d", n+1)
-	}
-}
-
 func TestTimeLimitAbandonsNoRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		plan := planOf("", 0, withHook(core.Default, func() { time.Sleep(time.Minute) }))
+		plan := planOf("", 0, withHook(core.Default, func(*adapter.Setup) { time.Sleep(time.Minute) }))
 		plan.Flags.For = time.Second
 		r, err := plan.Run(t.Context())
 		require.NoError(t, err)

@@ -22,8 +22,8 @@ import (
 //	DIR/sweeps/N.json    one result file for each of the latest hundred sweeps
 //
 // Replay files act as regression tests, like the corpus of go test -fuzz. They are all that carries over from one sweep
-// to the next. A finding's file has its draws from the start, and its sweep may replace it with a shorter run. No later
-// sweep modifies or removes it.
+// to the next. A finding's file gets its draws before the Watcher learns of it, and its sweep may replace it with a
+// shorter run. No later sweep modifies or removes it.
 type Plan struct {
 	Spec    sim.Spec
 	Flags   Flags
@@ -76,6 +76,8 @@ type Watcher interface {
 // The sweep is left unfinished, without a Verdict, if it cannot start, reaches a limit of the host, or ctx is done.
 //
 // Once ctx is done, Run abandons the runs in progress. In contrast, it lets them finish when Flags.For has passed.
+// It keeps every failure that it has observed, but one that cannot be recorded within a few seconds gets a file with
+// only its seed.
 func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
 	r = p.newResult()
 	var s *store

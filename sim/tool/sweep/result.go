@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"ticketing/sim"
+	"ticketing/sim/tool/session"
 )
 
 // resultsDir is the subdirectory that holds a sweep directory's result files.
@@ -60,6 +61,23 @@ type Verdict struct {
 	Reason string `json:"reason,omitempty"` // why it did not pass, one line for each reason
 }
 
+// statusMax is the highest exit status of a finished sweep.
+const statusMax = 4
+
+// UnmarshalJSON parses a verdict. It rejects one without a known status, which would otherwise read as a pass.
+func (v *Verdict) UnmarshalJSON(text []byte) error {
+	type fields Verdict // has no UnmarshalJSON
+	parsed := fields{Status: -1}
+	if err := json.Unmarshal(text, &parsed); err != nil {
+		return err
+	}
+	if parsed.Status < 0 || parsed.Status > statusMax {
+		return fmt.Errorf("the verdict has no status from 0 to %d", statusMax)
+	}
+	*v = Verdict(parsed)
+	return nil
+}
+
 // randomSeedsEnd bounds the seeds of a sweep with a random start, because JSON tools round larger numbers.
 const randomSeedsEnd = 1 << 53
 
@@ -93,6 +111,24 @@ func (r *Result) Range() Range {
 		return Range{From: r.First, To: randomSeedsEnd}
 	}
 	return r.Flags.Shard.Of(r.Flags.Seeds)
+}
+
+// Waiting returns the names of the replay files in r.Dir that r has not cleared: those that it found failing, wrote, or
+// did not run.
+func (r *Result) Waiting() (names []string, err error) {
+	entries, err := os.ReadDir(r.Dir)
+	for _, e := range entries {
+		ran, failed := false, false
+		for _, f := range r.Replayed {
+			if f.ReplayFile == e.Name() {
+				ran, failed = true, failed || f.Fails() || f.Replay == session.Unreadable
+			}
+		}
+		if isReplayFile(e) && (failed || !ran) {
+			names = append(names, e.Name())
+		}
+	}
+	return names, err
 }
 
 var resultName = regexp.MustCompile(`^[1-9]\d{0,8}\.json$`)
@@ -145,6 +181,7 @@ func Findings(results ...*Result) (findings []Finding) {
 	for _, r := range results {
 		seeded[r.Build] = cmp.Or(seeded[r.Build], &Sum{})
 		for _, f := range r.Total.Findings {
+			f.Runs = max(1, f.Runs) // The example failed, even if the total does not cover its seed.
 			seeded[r.Build].addFindings(r.locate(f))
 		}
 		for _, f := range r.Replayed {

@@ -30,9 +30,10 @@ type store struct {
 	unfinished *Result // the unfinished sweep that open found in N.json, or nil; begin may continue it
 	lock       *flock.Flock
 
-	session *session.Session // only a template: each replay file runs in a fresh copy
-	comment CommentFunc
-	files   map[string]savedFile // the replay files that fail on this sweep's code, by failure ID
+	session  *session.Session // only a template: each replay file runs in a fresh copy
+	recorder *session.Session // like session, for the runs that save a failure; see [session.Lingering]
+	comment  CommentFunc
+	files    map[string]savedFile // the replay files that fail on this sweep's code, by failure ID
 
 	savedAt       time.Time // time of the latest checkpoint
 	savedFailures int       // the number of findings and new violations at savedAt
@@ -41,7 +42,8 @@ type store struct {
 // openStore creates and locks r.Dir, and writes a result file for r, a new sweep. If another process holds the lock,
 // the error identifies that process. The Result's Known and Code need not be set until [store.begin].
 func openStore(r *Result) (*store, error) {
-	lock := flock.New(filepath.Join(r.Dir, "lock"), flock.SetPermissions(0o666))
+	// NFS grants an exclusive lock only on a file that is open for writing.
+	lock := flock.New(filepath.Join(r.Dir, "lock"), flock.SetFlag(os.O_CREATE|os.O_RDWR), flock.SetPermissions(0o666))
 	s := &store{result: r, lock: lock, files: map[string]savedFile{}}
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.close())
@@ -123,6 +125,8 @@ func (s *store) begin(runner *session.Session, comment CommentFunc) error {
 		return nil
 	}
 	s.session, s.comment = runner, comment
+	s.recorder = session.New(session.Lingering(runner.Adapter()))
+	s.recorder.Known = runner.Known
 	switch {
 	case s.unfinished == nil:
 		return s.save()

@@ -94,12 +94,13 @@ func Run(ctx context.Context, o Options) (*Total, error) {
 		workers.Go(func() { s.work(ctx) })
 	}
 	workers.Wait()
+	s.keepFindingsAhead()
 	return &s.total, s.stopped
 }
 
 // seedsPerBatch returns the batch size, given the client's slowdown relative to the core and the number of operations
 // per run. Slow clients and long runs get smaller batches, because a sweep waits for its current batches when its
-// time is up, and loses them when it is interrupted.
+// time is up, and must repeat them when it is interrupted.
 func seedsPerBatch(slowdown, ops int) uint64 {
 	timesLonger := max(1, ops/usualOps)
 	return uint64(max(1, batchSeeds/slowdown/timesLonger))
@@ -188,6 +189,20 @@ func (s *scheduler) record(first uint64, o outcome) {
 			s.stopped = s.Progress(&s.total)
 		}
 		s.stopped = cmp.Or(s.stopped, next.err, s.limitReached())
+	}
+}
+
+// keepFindingsAhead adds the findings of the batches whose predecessors will not finish. A sweep that has found enough
+// needs none of them, and would then depend on the number of workers.
+func (s *scheduler) keepFindingsAhead() {
+	if len(s.ahead) == 0 || errors.Is(s.stopped, ErrFindingsMax) || errors.Is(s.stopped, ErrCrashesMax) {
+		return
+	}
+	for _, o := range s.ahead {
+		s.total.addUncounted(o.sum.Findings...)
+	}
+	if s.Progress != nil {
+		s.stopped = cmp.Or(s.stopped, s.Progress(&s.total))
 	}
 }
 

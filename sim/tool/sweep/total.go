@@ -51,7 +51,10 @@ type Sum struct {
 	Summary    summary.Summary        `json:"summary"`              // what the runs tested
 	Probes     map[string]uint64      `json:"probes,omitzero"`      // hits by coverage probe
 	ProbeRuns  summary.Examples       `json:"probe_runs,omitempty"` // the shortest run that hit each probe
-	Findings   []Finding              `json:"findings,omitzero"`    // sorted by ID
+
+	// Findings is sorted by ID. A sweep that stops early also keeps the failures that it observed beyond its last
+	// counted seed. Their Runs is 0.
+	Findings []Finding `json:"findings,omitzero"`
 
 	// Violations counts every violation by ID, including known violations and those that follow a run's first failure.
 	Violations map[string]Occurrences `json:"violations,omitempty"`

@@ -169,6 +169,7 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		Legend:    t.Run.Legend,
 
 		Summary:    res.Summary,
+		Limits:     r.header.Limits,
 		Parameters: r.header.Parameters,
 	}
 	if res.ShrunkFrom != "" {

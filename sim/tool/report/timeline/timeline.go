@@ -91,6 +91,8 @@ type Run struct {
 	Locks   []Name `json:"locks"`            // the keys that occur in the run
 	Legend  []Name `json:"legend,omitempty"` // all other abbreviated names
 
+	Limits []string `json:"limits,omitempty"` // the client's table limits that are below their defaults
+
 	Summary    summary.Summary   `json:"summary"`    // what the run tested
 	Parameters []trace.Parameter `json:"parameters"` // randomly chosen run parameters
 }
@@ -154,7 +156,7 @@ type Event struct {
 	Token      string `json:"token,omitempty"`
 	Lease      uint32 `json:"lease_ms,omitempty"`
 	Wait       uint32 `json:"wait_ms,omitempty"`
-	Operation  string `json:"operation,omitempty"` // acquire, release, second release, …
+	Operation  string `json:"operation,omitempty"` // acquire, release, extra release A, …
 	Outcome    string `json:"outcome,omitempty"`
 	Reason     string `json:"reason,omitempty"` // why a connection was closed, or why a request was not sent
 	Fault      string `json:"fault,omitempty"`  // fault name, for fault events
