@@ -25,7 +25,8 @@ function placeLanes(lanes, width, digits) {
   const clients = lanes.filter(({kind}) => kind === 'client' || kind === 'caller').length;
   const both = clients > 0 && clients < lanes.length;
   const middle = both ? Math.max(narrow ? 22 : 90, Math.min(210, room - lanes.length * 54)) : 0;
-  const step = Math.max(15, Math.min(54, (room - middle) / lanes.length));
+  const widestHead = charWidth * Math.max(0, ...lanes.map(({name}) => name.length)) + 4;
+  const step = Math.max(15, widestHead, Math.min(54, (room - middle) / lanes.length));
   const x = new Map(lanes.map((lane, i) => [lane, left + step * (i + 0.5) + (i >= clients ? middle : 0)]));
   const gap = middle > 80 && {left: x.get(lanes[clients - 1]) + 24, right: x.get(lanes[clients]) - 12};
   return {x, step, width: left + step * lanes.length + middle + 14, gap};

@@ -35,6 +35,8 @@ func TestNight(t *testing.T) {
 				require.Equal(t, len(r.Findings)-1, eval[int](p, `document.querySelectorAll('.run').length`))
 				require.Equal(t, 2, eval[int](p, `document.querySelectorAll('.list tbody tr').length`))
 				require.Empty(t, eval[[]string](p, unknownFaults))
+				require.True(t, eval[bool](p, `(e => e.scrollWidth <= e.clientWidth)(document.querySelector('pre'))`),
+					"the explanation is cut off")
 				require.Contains(t, eval[string](p, `document.body.innerText`), "a.replay no longer reproduces")
 				require.Regexp(t, `(?s)runs fail like seed \d+, on build .*ends: not-sent.*violation of ends-sent`,
 					eval[string](p, `document.querySelector('.findings').innerText`))

@@ -3,6 +3,7 @@ package browser
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/chromedp/cdproto/target"
@@ -125,6 +126,20 @@ func TestLabelsCoverNoLane(t *testing.T) {
 		require.Empty(t, eval[[]string](p, labelsOnLanes))
 		require.Empty(t, eval[[]string](p, fmt.Sprintf(overlapping, ".head")))
 	}
+}
+
+func TestLongNamesOfLanesStayApart(t *testing.T) {
+	s := session.New(nil)
+	var r *report.Run
+	seedtest.Find(t, 100, "uses the twelfth caller", func(seed uint64) bool {
+		file, _, err := replay.Record(s, seed, sim.Config{Spec: sim.Spec{Scenario: "calm", Callers: 12, Ops: 48}})
+		require.NoError(t, err)
+		r = explain(t, s, file)
+		return slices.ContainsFunc(r.Timeline.Events, func(e timeline.Event) bool { return e.Caller == "11" })
+	})
+	p := open(t, render(t, r), 390, 900, "light")
+	p.click("everything")
+	require.Empty(t, eval[[]string](p, fmt.Sprintf(overlapping, ".head")))
 }
 
 func TestRun(t *testing.T) {
