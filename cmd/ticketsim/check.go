@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"ticketing/model/history"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/report"
 )
@@ -82,7 +84,7 @@ func (c *checkCmd) checkFile(chk *checker.Checker, name string, in io.Reader, p 
 	if name != "-" {
 		f, err := os.Open(name)
 		if path, ok := errors.AsType[*fs.PathError](err); ok {
-			return invalid(name, path.Err), nil // the caller prints the file name
+			return unchecked(name, checker.Invalid, path.Err), nil // the caller prints the file name
 		}
 		defer f.Close()
 		in = f
@@ -94,9 +96,12 @@ func (c *checkCmd) checkFile(chk *checker.Checker, name string, in io.Reader, p 
 			tracked.size = uint64(info.Size())
 		}
 	}
-	h, err := history.Read(tracked)
+	h, err := history.Read(&memoryGuard{Reader: tracked})
+	if host.Reached(err) {
+		return unchecked(name, checker.Unknown, err), nil
+	}
 	if err != nil {
-		return invalid(name, err), nil
+		return unchecked(name, checker.Invalid, err), nil
 	}
 	h.Header.CheckTimeouts = h.Header.CheckTimeouts || c.CheckTimeouts
 
@@ -107,8 +112,29 @@ func (c *checkCmd) checkFile(chk *checker.Checker, name string, in io.Reader, p 
 	return v, output.Write(c.HTML, func(w io.Writer) error { return chk.Visualize(w, h, v.Result) })
 }
 
-func invalid(name string, err error) fileResult {
-	return fileResult{File: name, Result: checker.Result{Verdict: checker.Invalid, Evidence: []string{err.Error()}}}
+// A memoryGuard ends the reading of a history that the host's limits leave no room to check. Otherwise the Go runtime
+// would abort with a stack dump.
+type memoryGuard struct {
+	io.Reader
+	lines int
+}
+
+// Read implements io.Reader.
+func (g *memoryGuard) Read(into []byte) (int, error) {
+	const (
+		linesPerCheck = 1 << 17
+		bytesPerLine  = 256 // what checking an operation takes, beyond the memory for reading it
+	)
+	n, err := g.Reader.Read(into)
+	before := g.lines
+	if g.lines += bytes.Count(into[:n], []byte("\n")); g.lines/linesPerCheck > before/linesPerCheck {
+		err = cmp.Or(host.CheckMemory(g.lines*bytesPerLine), err)
+	}
+	return n, err
+}
+
+func unchecked(name string, v checker.Verdict, err error) fileResult {
+	return fileResult{File: name, Result: checker.Result{Verdict: v, Evidence: []string{err.Error()}}}
 }
 
 // checkHistory checks h. It downgrades Pass to Unknown if the history contains no checkable grants.
