@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -88,6 +89,24 @@ func TestVendoring(t *testing.T) {
 			require.Contains(t, printed, "2 seeds of mix, ")
 		})
 	}
+}
+
+// The README's line installs a tool that needs neither the clone nor a module, except to compile a client.
+func TestInstalledTool(t *testing.T) {
+	readme, err := os.ReadFile("../../README.md")
+	require.NoError(t, err)
+	install := regexp.MustCompile("`(git clone URL .*?)`").FindSubmatch(readme)
+	require.NotNil(t, install)
+
+	origin := filepath.Join(checkOut(t), "ticketing")
+	sh(t, origin, "git init -q; git add .; git -c user.name=a -c user.email=a@example.com commit -qm a")
+	printed := sh(t, t.TempDir(), `export GOBIN="$PWD/bin" GOFLAGS="$GOFLAGS -trimpath"
+		`+strings.Replace(string(install[1]), "URL", "'file://"+origin+"'", 1)+`
+		rm -rf ticketing '`+origin+`' && mkdir empty && cd empty
+		../bin/ticketsim sweep --seeds 0..20 --out results
+		! ../bin/ticketsim sweep --client full 2>&1`)
+	require.Contains(t, printed, "20 seeds of mix: passed")
+	require.Contains(t, printed, "change to a clone of the repository")
 }
 
 func TestRequiresOnlyReleases(t *testing.T) {

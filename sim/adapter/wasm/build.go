@@ -65,8 +65,9 @@ func Compile(ctx context.Context, pkg, file string, goFlags ...string) error {
 	switch {
 	case err == nil || ctx.Err() != nil || host.Reached(err):
 		return cmp.Or(ctx.Err(), err)
-	case pkg == Full:
-		return fmt.Errorf("--client full needs Go and must run in a module that can import %s: %w", fullPackage, err)
+	case pkg == Full && strings.Contains(err.Error(), "is not in std"):
+		return errors.New("this client is compiled from its source, which Go cannot find from here: " +
+			"change to a clone of the repository, or to a module that requires it")
 	}
 	return fmt.Errorf("cannot compile %s to WebAssembly: %w", pkg, err)
 }
