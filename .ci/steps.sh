@@ -18,6 +18,9 @@ ticketsim='' # where to keep the executable; by default, it is temporary
 refusal=''   # describes a bad setting; main prints it and exits, but only after marking the steps
 report_flags=()
 [ -z "${NIGHT:-}" ] && [ "$*" = report ] || report_flags=(--night "$night")
+# Cron and service managers give a minimal environment. Go needs a home directory for its caches.
+export PATH=$PATH:/usr/local/go/bin HOME=${HOME:-~}
+command -v go >/dev/null || refusal="go is not in PATH, which is $PATH"
 export GOFLAGS="${GOFLAGS:-} -buildvcs=false"
 
 # fail sets the current step's status, unless the step has already failed.
@@ -140,5 +143,6 @@ main() {
       result=${result:-${status/skipped/3}}
     fi
   done
+  [ -z "$stopped" ] || echo "$0: stopped; to continue this run, repeat the command with NIGHT=$night" >&2
   exit "${result:-0}"
 }

@@ -7,8 +7,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/yannh/kubeconform/pkg/validator"
@@ -87,5 +89,18 @@ func TestManifests(t *testing.T) {
 			broken := strings.ReplaceAll(manifest, c.from, c.to)
 			require.Contains(t, strings.Join(problems(broken), "\n"), c.problem, file)
 		}
+	}
+}
+
+// While a job is active, even one whose image cannot be pulled, its CronJob may start no other.
+func TestEveryJobEndsWithinADay(t *testing.T) {
+	text, err := os.ReadFile("sweep.yaml")
+	require.NoError(t, err)
+	deadlines := regexp.MustCompile(`(?m)^ {6}activeDeadlineSeconds: (\d+)`).FindAllSubmatch(text, -1)
+	require.Len(t, deadlines, strings.Count(string(text), "kind: CronJob"))
+	for _, m := range deadlines {
+		deadline, err := time.ParseDuration(string(m[1]) + "s")
+		require.NoError(t, err)
+		require.Less(t, deadline, 24*time.Hour)
 	}
 }

@@ -20,6 +20,7 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
+      activeDeadlineSeconds: 43200 # 12 h; under Forbid, a job that is stuck would suppress every later sweep
       completionMode: Indexed
       completions: 8 # must equal JOB_COMPLETIONS below
       parallelism: 8
@@ -59,6 +60,7 @@ spec:
   timeZone: Etc/UTC
   jobTemplate:
     spec:
+      activeDeadlineSeconds: 3600
       backoffLimit: 0 # a retry would produce the same report
       template:
         spec:

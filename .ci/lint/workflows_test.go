@@ -1,11 +1,13 @@
 package main
 
 import (
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -49,7 +51,7 @@ func TestWorkflowsUseTheLatestPatchRelease(t *testing.T) {
 func TestShardReportsAMissingCache(t *testing.T) {
 	step := regexp.MustCompile(
 		`id: restore\n(?s:.*)if: steps\.restore\.outputs\.cache-matched-key == ''.*\n +run: \|\n((?: {10}.*\n)+)`)
-	text, err := os.ReadFile("../../.github/workflows/nightly.yml")
+	text, err := os.ReadFile(nightly)
 	require.NoError(t, err)
 	script := step.FindStringSubmatch(string(text))
 	require.NotNil(t, script)
@@ -62,6 +64,83 @@ func TestShardReportsAMissingCache(t *testing.T) {
 	written, err := os.ReadFile(summary)
 	require.NoError(t, err)
 	require.Regexp(t, "(?s)Shard 3 started without its cache.*`gh cache delete results-3-77-1`", string(written))
+}
+
+const nightly, selftest = "../../.github/workflows/nightly.yml", "../../.github/workflows/selftest.yml"
+
+// A private repository has 2,000 minutes a month, and needs some of them for changes.
+func TestPrivateScheduleFitsTheFreeMinutes(t *testing.T) {
+	const ( // minutes on two cores, with checkout and builds, rounded up
+		shardOverhead = 4
+		explore       = 45
+		report        = 5
+		wholeSelftest = 400
+	)
+	days := func(workflow string) []string {
+		text, err := os.ReadFile(workflow)
+		require.NoError(t, err)
+		skipping := regexp.MustCompile(`!startsWith\(github.event.schedule, '18 '\)|result != 'skipped'`)
+		require.Len(t, skipping.FindAll(text, -1), strings.Count(string(text), "runs-on:"), "a job runs on every day")
+
+		crons := wordsOf(t, workflow, regexp.MustCompile(`cron: "(?:[^1]|1[^8])\S* \d+ (\S+) \* \*"`))
+		require.Len(t, crons, 1)
+		require.Equal(t, 2, strings.Count(string(text), "cron:"))
+		return strings.Split(crons[0], ",")
+	}
+	number := func(text string) int {
+		n, err := strconv.Atoi(text)
+		require.NoError(t, err)
+		return n
+	}
+
+	nights := days(nightly)
+	shards := len(wordsOf(t, nightly, regexp.MustCompile(`shard: \[(.*)]`)))
+	sweep := number(wordsOf(t, nightly, regexp.MustCompile(`SWEEP_FOR: .* \|\| '(\d+)m'`))[0])
+	total := len(nights)*(shards*(sweep+shardOverhead)+explore+report) + len(days(selftest))*wholeSelftest
+	require.LessOrEqual(t, total, 1500)
+
+	previous := number(nights[len(nights)-1]) - 31
+	for _, day := range nights {
+		require.Less(t, number(day)-previous, 7, "GitHub deletes a cache that is unused for a week")
+		previous = number(day)
+	}
+}
+
+// runLine runs the line of the nightly workflow that the pattern's first group matches, in dir.
+func runLine(t *testing.T, dir, pattern string, env ...string) {
+	text, err := os.ReadFile(nightly)
+	require.NoError(t, err)
+	c := exec.Command("bash", "-euc", regexp.MustCompile(pattern).FindStringSubmatch(string(text))[1])
+	c.Dir, c.Env = dir, append(os.Environ(), env...)
+	printed, err := c.CombinedOutput()
+	require.NoError(t, err, "%s", printed)
+}
+
+func TestDropRemovesOnlyWhatItNames(t *testing.T) {
+	for drop, want := range map[string][]string{
+		"findings/a-shard-0": {"b-shard-0", "shard-0"},
+		"*-shard-0":          {"shard-0"},
+		"..":                 {"a-shard-0", "b-shard-0", "shard-0"},
+	} {
+		dir := t.TempDir()
+		for _, name := range []string{"a-shard-0", "b-shard-0", "shard-0"} {
+			require.NoError(t, os.MkdirAll(filepath.Join(dir, "findings", name, "sweeps"), 0o777))
+		}
+		runLine(t, dir, `run: (find findings .*)`, "DROP="+drop)
+		left, _ := fs.Glob(os.DirFS(filepath.Join(dir, "findings")), "*")
+		require.Equal(t, want, left, drop)
+	}
+}
+
+func TestDownloadWorksTwice(t *testing.T) {
+	dir := t.TempDir()
+	const gh = "#!/bin/sh\nmkdir -p findings && set -C && echo >findings/report.html\n" // Like gh, it never overwrites.
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "gh"), []byte(gh), 0o755))
+	for range 2 {
+		runLine(t, dir, `# +(.*gh run download.*)`, "PATH="+dir+":"+os.Getenv("PATH"))
+	}
+	reports, _ := filepath.Glob(filepath.Join(dir, "findings*/report.html"))
+	require.Len(t, reports, 2)
 }
 
 // wordsOf returns the sorted words in a file that the pattern's first group matches.

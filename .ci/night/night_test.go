@@ -105,10 +105,15 @@ func TestReportCoversOnlyCurrentClient(t *testing.T) {
 	repo := buggyCopy(t)
 	requireStatus(t, 1, nightly(repo, "2s", "sweep", "report"))
 
-	printed := requireStatus(t, 0, nightly(repo, "2s"), "CLIENT=./sim/example", "NIGHT=2")
+	printed := requireStatus(t, 3, nightly(repo, "2s"), "CLIENT=./sim/example", "NIGHT=2")
+	require.Contains(t, printed, "findings/shard-0 is from another night, and no sweep has seen panic-")
 	require.Contains(t, printed,
 		"other nights: findings/full-shard-0, findings/long-shard-0, findings/shard-0, findings/steps/sweep.")
 	require.Regexp(t, `(?m)^starting seed \d+, build \w{16}, go1\.\d+`, printed)
+	waiting, _ := filepath.Glob(filepath.Join(repo, "findings/*/*.replay"))
+	for _, name := range waiting {
+		require.NoError(t, os.Remove(name))
+	}
 	requireStatus(t, 0, nightly(repo, "2s", "report"), "CLIENT=./sim/example", "NIGHT=2")
 
 	printed = requireStatus(t, 1, nightly(repo, "2s", "sweep", "report"))
@@ -295,6 +300,14 @@ func TestShardPassesOnItsFailure(t *testing.T) {
 	require.FileExists(t, filepath.Join(out, "steps/sweep-3/seconds"))
 }
 
+// Cron sets a short PATH, and a service manager may set no HOME.
+func TestMinimalEnvironment(t *testing.T) {
+	repo, env := stubTool(t, `case $PATH: in */usr/local/go/bin:*) test -d "$HOME" ;; *) exit 1 ;; esac`)
+	c := nightly(repo, "1s", "sweep")
+	c.Env = []string{strings.SplitAfter(env[0], ":")[0] + "/usr/bin:/bin", env[1]}
+	requireStatus(t, 0, c)
+}
+
 func TestUnwritableResultsFailTheRun(t *testing.T) {
 	repo, env := stubTool(t, "")
 	requireStatus(t, 2, nightly(repo, "1s"), append(env, "OUT=/dev/null/findings")...)
@@ -304,7 +317,8 @@ func TestUnwritableResultsFailTheRun(t *testing.T) {
 func TestSignalFailsTheRun(t *testing.T) {
 	repo, env := stubTool(t, `trap 'exit 0' TERM; kill $PPID; while sleep 0.01; do :; done`)
 	out := t.TempDir()
-	requireStatus(t, 143, nightly(repo, "1s", "explore", "sweep", "report"), append(env, "OUT="+out)...)
+	printed := requireStatus(t, 143, nightly(repo, "1s", "explore", "sweep", "report"), append(env, "OUT="+out)...)
+	require.Regexp(t, `repeat the command with NIGHT=\d{4}-`, printed)
 	require.Equal(t, "143\n", stepStatus(t, out, "explore"))
 	require.Empty(t, stepStatus(t, out, "sweep"))
 }

@@ -1,16 +1,30 @@
-# Searches for client bugs every night: sweeps new seeds on eight machines, runs the model checker and merges the
-# results. The "report" artifact contains report.html and the replay files. To download it:
+# Searches for client bugs: sweeps new seeds on eight machines, runs the model checker and merges the results.
 #
-#   gh run download RUN -n report -D findings
+# In a public repository, it runs every night, and each machine sweeps for an hour. That takes about 17,000 minutes a
+# month, which are free there. A private repository has only 2,000 free minutes. So it runs every fifth night, with
+# sweeps of 8 minutes, and selftest.yml runs monthly: about 1,300 minutes a month together, builds included. To lift
+# both limits, set the repository variable FULL_SCHEDULE to true.
 #
-# Each shard keeps its directory in a cache, and starts by replaying its earlier findings. If it starts without the
-# cache, the run's summary says so. If the cache is evicted or the shard is removed from the matrix, those findings are
-# lost, so commit any replay file you want to keep. To discard a shard's findings, delete all of its caches.
+# GitHub disables the schedules of a public repository after 60 days without activity. To restart this one, run
+# "gh workflow enable nightly".
+#
+# The "report" artifact contains report.html and the replay files. This command downloads it, and keeps an earlier copy:
+#
+#   [ ! -e findings ] || mv findings "findings-$(date +%s)"; gh run download RUN -n report -D findings
+#
+# Each shard keeps its directories in a cache, and starts by replaying its earlier findings. If it starts without the
+# cache, the run's summary says so. GitHub deletes a cache after a week without a run, and a shard that is removed from
+# the matrix never reads its own, so commit any replay file that you want to keep. To discard a directory, such as one
+# that the report names after CLIENT has changed, run "gh workflow run nightly -f drop=NAME".
 name: nightly
 on:
   schedule:
-    - cron: "17 22 * * *"
+    - cron: "17 22 1,6,11,16,21,26 * *" # less than a week apart, so that the caches stay
+    - cron: "18 22 2-5,7-10,12-15,17-20,22-25,27-31 * *" # skipped without the full schedule
   workflow_dispatch:
+    inputs:
+      drop:
+        description: A directory to discard with its findings, such as shard-3. A * matches any text.
 permissions:
   contents: read
 concurrency: nightly # an unfinished run delays the next one
@@ -23,6 +37,9 @@ env: # To test your own client, set CLIENT or DRIVER; see .ci/nightly.
   NIGHT: ${{ github.run_id }} # stays the same across "Re-run failed jobs"
 jobs:
   sweep:
+    if: >-
+      github.event.repository.visibility == 'public' || vars.FULL_SCHEDULE == 'true' ||
+      !startsWith(github.event.schedule, '18 ')
     runs-on: ubuntu-24.04
     timeout-minutes: 150
     strategy:
@@ -32,7 +49,8 @@ jobs:
     env:
       JOB_COMPLETION_INDEX: ${{ strategy.job-index }}
       JOB_COMPLETIONS: ${{ strategy.job-total }}
-      SWEEP_FOR: 1h # keep below half of timeout-minutes to leave time for shrinking
+      # Keep the sweep below half of timeout-minutes, to leave time for shrinking.
+      SWEEP_FOR: ${{ (github.event.repository.visibility == 'public' || vars.FULL_SCHEDULE == 'true') && '1h' || '8m' }}
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
@@ -55,6 +73,10 @@ jobs:
           normal in its first run. If an older cache still exists, delete this run's cache to return to it:
           \`gh cache delete results-$JOB_COMPLETION_INDEX-$GITHUB_RUN_ID-$GITHUB_RUN_ATTEMPT\`.
           END
+      - if: inputs.drop != '' && steps.restore.outputs.cache-matched-key != ''
+        run: find findings -mindepth 1 -maxdepth 1 -name "$(basename "$DROP")" -print -exec rm -r {} +
+        env:
+          DROP: ${{ inputs.drop }}
       - run: exec .ci/nightly sweep # exec lets the script receive the signal if the run is cancelled
       - uses: actions/cache/save@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
         if: always()
@@ -70,6 +92,9 @@ jobs:
           retention-days: 30
           overwrite: true # a rerun replaces the artifact
   explore:
+    if: >-
+      github.event.repository.visibility == 'public' || vars.FULL_SCHEDULE == 'true' ||
+      !startsWith(github.event.schedule, '18 ')
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
@@ -91,7 +116,7 @@ jobs:
           overwrite: true # a rerun replaces the artifact
   report:
     needs: [sweep, explore]
-    if: always()
+    if: always() && needs.sweep.result != 'skipped'
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:

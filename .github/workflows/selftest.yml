@@ -1,8 +1,11 @@
 # The weekly CI suite tests the simulator and checkers themselves. A failure here does not indicate a client bug.
+#
+# A run takes about 400 minutes. In a private repository it therefore runs only monthly; see nightly.yml.
 name: selftest
 on:
   schedule:
-    - cron: "17 3 * * 0"
+    - cron: "17 3 1 * *"
+    - cron: "18 3 8,15,23 * *" # skipped without the full schedule
   workflow_dispatch:
 permissions:
   contents: read
@@ -11,6 +14,9 @@ env:
   NIGHT: ${{ github.run_id }} # stays the same across "Re-run failed jobs"
 jobs:
   steps:
+    if: >-
+      github.event.repository.visibility == 'public' || vars.FULL_SCHEDULE == 'true' ||
+      !startsWith(github.event.schedule, '18 ')
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     strategy:
@@ -47,7 +53,7 @@ jobs:
           overwrite: true # a rerun replaces the artifact
   report:
     needs: steps
-    if: always()
+    if: always() && needs.steps.result != 'skipped'
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
