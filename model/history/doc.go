@@ -37,8 +37,7 @@
 //     the request may have been resent.
 //
 // Each line must end with a newline, and lines that start with '#' are ignored. Package [ticketing/model/textfile]
-// describes the encodings. A file holds at most 2^26 operations and 32 GiB. Checking it takes about 400 bytes of memory
-// for each operation.
+// describes the encodings. A file holds at most 2^26 operations and 32 GiB.
 //
 // # Recording a history
 //
