@@ -42,7 +42,7 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 		panic("\x1b[2J\r\u009b ##[error]a\n::error::b")
 	}
 	if how, ok := strings.CutSuffix(crashKind, "-then-stall"); ok {
-		failThenStall(how)
+		failThenStall(how, fmt.Sprint(now, in.Kind, in.Op))
 	}
 	if crashKind == "refuse" && in.Kind == demux.InputAcquire {
 		return []demux.Effect{{Kind: demux.EffectComplete, Op: in.Op, Outcome: demux.NotSent}}
@@ -107,25 +107,33 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 
 var stepsTaken atomic.Int64
 
-// hasFailed reports whether this process or an earlier one has failed in failThenStall.
-var hasFailed = exists("failed")
+// fatalInput describes the input on which this process or an earlier one has failed in failThenStall, if any.
+var fatalInput, _ = os.ReadFile("failed")
 
 func exists(name string) bool {
 	_, err := os.Stat(name)
 	return err == nil
 }
 
-// failThenStall panics or exits, late enough for a batch to have many seeds. The next step of any process then creates
-// the file "stalled", and never returns.
-func failThenStall(how string) {
-	if hasFailed {
-		_ = os.WriteFile("stalled", nil, 0o666)
-		time.Sleep(time.Hour)
+func awaitFile(name string) {
+	for !exists(name) {
+		time.Sleep(10 * time.Millisecond)
 	}
-	if hasFailed = stepsTaken.Add(1) == 50_000; !hasFailed {
+}
+
+// failThenStall panics or exits, late enough for a batch to have many seeds, and again whenever it gets the same input.
+// After the first failure, any process creates the file "stalled", and waits for the file "resumed".
+func failThenStall(how, input string) {
+	if fatalInput == nil && stepsTaken.Add(1) == 50_000 {
+		fatalInput = []byte(input)
+		_ = os.WriteFile("failed", fatalInput, 0o666)
+	} else if fatalInput != nil && !exists("resumed") {
+		_ = os.WriteFile("stalled", nil, 0o666)
+		awaitFile("resumed")
+	}
+	if input != string(fatalInput) {
 		return
 	}
-	_ = os.WriteFile("failed", nil, 0o666)
 	if how == "exit" {
 		os.Exit(0)
 	}

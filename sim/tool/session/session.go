@@ -85,7 +85,7 @@ const grace = 3 * time.Second
 // Lingering returns a copy of an [Interruptible] adapter, whose runs are abandoned only three seconds after the
 // interruption. Use it for the runs that save what was found before. Any other adapter is returned unchanged.
 func Lingering(a *adapter.Adapter) *adapter.Adapter {
-	if a.Interrupt == nil {
+	if a == nil || a.Interrupt == nil {
 		return a
 	}
 	ctx, abandon := context.WithCancel(context.WithoutCancel(a.Interrupt))

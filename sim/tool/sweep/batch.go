@@ -3,6 +3,7 @@ package sweep
 import (
 	"cmp"
 	"encoding/gob"
+	"errors"
 	"fmt"
 
 	"ticketing/sim"
@@ -77,6 +78,7 @@ type batchRunner struct {
 	known    spec.Known
 	primary  *worker.Runner
 	verifier *worker.Runner // reruns seeds to check determinism; its coverage probes do not count
+	finder   *worker.Runner // looks for the seed that crashed a batch, even just after a signal
 
 	examined map[string]examination // keyed by finding ID
 	observed Sum                    // what is left of the current batch if it is abandoned; see [Sum.addUncounted]
@@ -84,13 +86,15 @@ type batchRunner struct {
 
 func newBatchRunner(a *adapter.Adapter, known spec.Known) *batchRunner {
 	return &batchRunner{
-		known: known, primary: worker.NewRunner(a), verifier: worker.NewRunner(a), examined: map[string]examination{},
+		known: known, primary: worker.NewRunner(a), verifier: worker.NewRunner(a),
+		finder: worker.NewRunner(session.Lingering(a)), examined: map[string]examination{},
 	}
 }
 
 func (w *batchRunner) close() {
 	w.primary.Close()
 	w.verifier.Close()
+	w.finder.Close()
 }
 
 // observe notes a failure in the current batch.
@@ -110,7 +114,7 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 	case b.Driver != "":
 		sum, crashed, err = w.runDriver(b)
 	case w.primary.UsesWorker():
-		sum, crashed, err = w.runInWorker(b)
+		sum, crashed, err = w.runInWorker(w.primary, b)
 	default:
 		sum, err = b.runOn(w.primary, w.verifier, w.observe)
 	}
@@ -142,20 +146,20 @@ func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
 	return sum, crashed, err
 }
 
-// runInWorker runs a batch in the worker process. If the process crashes, runInWorker finds the offending seed and
+// runInWorker runs a batch in r's worker process. If the process crashes, runInWorker finds the offending seed and
 // returns the sum up to and including that seed.
-func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
-	whole, crash, err := w.primary.RunBatch(b, w.observe)
+func (w *batchRunner) runInWorker(r *worker.Runner, b batch) (sum Sum, crashed bool, err error) {
+	whole, crash, err := r.RunBatch(b, w.observe)
 	if err != nil {
 		return Sum{}, false, err
 	}
 	if crash == nil {
 		return whole.(Sum), false, nil
 	}
-	crash.Spec, crash.Known = scenario.ForSeed(b.Spec, crash.Seed), b.Known
-	w.observe(crash)
 
 	if b.Seeds.Len() == 1 {
+		crash.Seed, crash.Spec, crash.Known = b.Seeds.From, scenario.ForSeed(b.Spec, b.Seeds.From), b.Known
+		w.observe(crash)
 		// Rerun the seed through session.Session.Run, which locates the crash and converts it to a result.
 		sum, err = b.runOn(w.primary, w.verifier, w.observe)
 	} else {
@@ -163,6 +167,10 @@ func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 		sum, err = w.runOneByOne(b)
 	}
 
+	if errors.Is(err, host.Interrupted) && len(w.observed.Findings) == 0 {
+		return Sum{}, false, fmt.Errorf("%w on seeds %v, and the search for the seed was interrupted: %s",
+			session.ErrWorker, b.Seeds, crash.Evidence[0])
+	}
 	// If every seed passed this time, report the crash as an error. Otherwise assume that a failing seed caused it.
 	// That seed's result may not show the crash, because an earlier failed check takes precedence.
 	if err == nil && sum.Failed() == 0 {
@@ -175,7 +183,8 @@ func (w *batchRunner) runInWorker(b batch) (sum Sum, crashed bool, err error) {
 // runOneByOne sends each of b's seeds to the worker process as a separate batch, stopping after the first crash.
 func (w *batchRunner) runOneByOne(b batch) (sum Sum, err error) {
 	for seed := b.Seeds.From; seed < b.Seeds.To; seed++ {
-		one, crashed, err := w.runInWorker(batch{Spec: b.Spec, Known: b.Known, Seeds: Range{From: seed, To: seed + 1}})
+		single := batch{Spec: b.Spec, Known: b.Known, Seeds: Range{From: seed, To: seed + 1}}
+		one, crashed, err := w.runInWorker(w.finder, single)
 		sum.Add(&one)
 		if crashed || err != nil {
 			return sum, err

@@ -55,9 +55,7 @@ type message struct {
 
 	Reply *reply // completes a job; also sent at startup to signal readiness
 
-	Seed    uint64      // in a batch, the seed of the run that is starting
-	Failure *sim.Result // see [Batch]
-
+	Failure  *sim.Result   // see [Batch]
 	Header   *trace.Header // argument to Config.Start
 	Event    *trace.Event  // argument to Config.Event
 	Draw     *draw

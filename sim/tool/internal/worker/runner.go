@@ -45,9 +45,9 @@ type Runner struct {
 	process *process // nil if simulations run in-process
 
 	// These hooks are set only inside a worker process.
-	watch  func(inClient bool)        // called whenever control enters or leaves the client
-	onRun  func(seed uint64, ops int) // called at the start of every run, with Spec.Ops
-	onStep func(stepStart)            // called at the start of every step
+	watch  func(inClient bool) // called whenever control enters or leaves the client
+	onRun  func(ops int)       // called at the start of every run, with Spec.Ops
+	onStep func(stepStart)     // called at the start of every step
 }
 
 // NewRunner returns a Runner for adapter a, or for this module's client core if a is nil. The worker process is started
@@ -141,7 +141,7 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result, err error) 
 	}()
 
 	if r.onRun != nil {
-		r.onRun(seed, c.Ops)
+		r.onRun(c.Ops)
 	}
 	r.local.Watch = r.watch
 	r.local.OnStep = func(step int64, at trace.Time) {
@@ -163,8 +163,8 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result, err error) 
 // batch type and the result type must be registered with package gob.
 type Batch interface {
 	// Run executes the batch on the primary runner and returns the aggregate result. It may double-check runs by
-	// repeating them on the verifier, a second runner with its own simulator and coverage probes. It passes
-	// a failure to the failed function at once, if the parent must learn of it even if the batch is abandoned.
+	// repeating them on the verifier, a second runner with its own simulator and coverage probes. What it
+	// passes to the failed function reaches the parent at once, so that it survives an abandoned batch.
 	Run(primary, verifier *Runner, failed func(*sim.Result)) (sum any, err error)
 }
 
@@ -174,22 +174,17 @@ func (r *Runner) UsesWorker() bool { return r.process != nil }
 // RunBatch runs b in the worker process, forwards its failures to the failed function, and returns the result of b.Run.
 // Any returned error comes from b.Run, or wraps [ErrProcess] or a [host.Limit].
 //
-// If the process crashes, RunBatch returns a description of the crash instead, with the seed that was running. It has
-// no Spec or step, and blames the client. Only [Runner.Run] locates a crash.
+// If the process crashes, RunBatch returns a description of the crash instead. It has no seed, Spec or step, and
+// blames the client. Only [Runner.Run] locates a crash.
 //
 // RunBatch must be called only if [Runner.UsesWorker] returns true.
 func (r *Runner) RunBatch(b Batch, failed func(*sim.Result)) (sum any, crash *sim.Result, err error) {
-	var seed uint64
 	end, err := r.process.do(job{Batch: b}, func(m *message) bool {
-		if m.Failure != nil {
-			failed(m.Failure)
-		} else {
-			seed = m.Seed
-		}
+		failed(m.Failure)
 		return true
 	})
 	if end.crash != nil {
-		crash = &sim.Result{Seed: seed}
+		crash = &sim.Result{}
 		end.crash.setFailure(crash, blameClient)
 	}
 	return end.Sum, crash, err
