@@ -71,6 +71,9 @@ type Config struct {
 	Event func(*trace.Event)
 	// EventsFrom is the first step for which Event is called. Skipping earlier steps speeds up long runs.
 	EventsFrom int64
+	// Failed, if not nil, is called as soon as a step fails the run, with a result that has little more than the
+	// verdict. A run that is abandoned afterward returns no result.
+	Failed func(*Result)
 	// Stacks, if not nil, is called at the end of the run for each client that implements [adapter.StackDumper].
 	Stacks func(client int16, lines []string)
 

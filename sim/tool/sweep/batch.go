@@ -5,6 +5,7 @@ import (
 	"encoding/gob"
 	"errors"
 	"fmt"
+	"slices"
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
@@ -39,8 +40,13 @@ func (b batch) Run(primary, verifier *worker.Runner, failed func(*sim.Result)) (
 // to the failed function.
 func (b batch) runOn(primary, verifier *worker.Runner, failed func(*sim.Result)) (sum Sum, err error) {
 	first, second := session.On(primary, b.Known), session.On(verifier, b.Known)
+	failedIfNew := func(res *sim.Result) {
+		if res.Fails() && !slices.ContainsFunc(sum.Findings, func(f Finding) bool { return f.ID == res.ID() }) {
+			failed(res)
+		}
+	}
 	for seed := b.Seeds.From; seed < b.Seeds.To; seed++ {
-		res, err := first.Run(seed, sim.Config{Spec: b.Spec})
+		res, err := first.Run(seed, sim.Config{Spec: b.Spec, Failed: failedIfNew})
 		if err == nil && !res.Fails() && b.checksDeterminism(seed) {
 			res, err = second.CheckDeterminism(res, failed)
 		}
@@ -48,10 +54,8 @@ func (b batch) runOn(primary, verifier *worker.Runner, failed func(*sim.Result))
 			return Sum{}, err
 		}
 
-		findings := len(sum.Findings)
-		if sum.addResult(&res); len(sum.Findings) > findings {
-			failed(&res)
-		}
+		failedIfNew(&res) // The history is checked only after the last step.
+		sum.addResult(&res)
 		if b.UntilFailure && sum.Failed() > 0 {
 			break
 		}

@@ -102,6 +102,28 @@ func TestInterruptionAtEveryStage(t *testing.T) {
 	}
 }
 
+// A run goes on for thousands of steps after its failure, which takes a driver seconds.
+func TestFailureInAnAbandonedRun(t *testing.T) {
+	buggy, first := buggyCore(t)
+	synctest.Test(t, func(t *testing.T) {
+		ctx, interrupt := context.WithCancel(t.Context())
+		interrupting := core.New(demuxtest.New(func(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
+			effects := m.Step(now, in)
+			for i := range effects {
+				if effects[i].Outcome == demux.TimedOut {
+					effects[i].Outcome = demux.Busy
+					interrupt()
+				}
+			}
+			return effects
+		}))
+		r, err := planOf(t.TempDir(), first, interrupting).Run(ctx)
+		require.NoError(t, err)
+		require.Zero(t, r.Seeds)
+		require.False(t, requireKept(t, r, buggy)[0].SeedOnly)
+	})
+}
+
 // The total covers only consecutive seeds, so it cannot count a later seed while the first one is still running.
 func TestFailureBehindAnAbandonedSeed(t *testing.T) {
 	buggy := core.New(demuxtest.New(func(demux.Core, demux.Time, *demux.Input) []demux.Effect { panic("bug") }))

@@ -85,7 +85,7 @@ func (r *Runner) TakeProbes() (map[string]uint64, summary.Examples) { return r.l
 //
 // If r uses a worker process, c.Source must be nil or a type that choice.TakeSnapshot supports. c.Source and the
 // callbacks in c are still called in this process, but the calls lag behind the simulation. If the run crashes, all
-// calls made before the crash are delivered.
+// calls made before the crash are delivered. c.Failed is not called.
 func (r *Runner) Run(seed uint64, c sim.Config) (_ sim.Result, err error) {
 	if c.Spec, err = r.Spec(c.Spec); err != nil {
 		return sim.Result{}, err
