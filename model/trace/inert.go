@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
 // Inert returns text that a terminal or a CI runner can only display. Keys and panic messages may hold anything, so all
@@ -15,6 +16,11 @@ func Inert(text string) string {
 	var b strings.Builder
 	copied, isIndent := 0, true
 	for i, r := range text {
+		size := utf8.RuneLen(r)
+		if r == utf8.RuneError && !strings.HasPrefix(text[i:], string(r)) {
+			r, size = rune(text[i]), 1 // A terminal may take a stray byte for the character with its number.
+		}
+
 		var isActive bool
 		switch r {
 		case '\n', '\t':
@@ -29,7 +35,7 @@ func Inert(text string) string {
 
 		if isActive {
 			fmt.Fprintf(&b, `%s\u%04x`, text[copied:i], r)
-			copied = i + len(string(r))
+			copied = i + size
 		}
 	}
 	return b.String() + text[copied:]
