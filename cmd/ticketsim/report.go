@@ -91,8 +91,7 @@ func (c *reportCmd) print(t *tool, r *report.Report) {
 	report.WriteFindings(t.out, r.Findings, r.FirstTimeline(), t.headline)
 }
 
-// checkReport returns every reason why r does not pass, or nil if it does. The empty directories are those that were
-// named on the command line but contain no results.
+// checkReport returns every reason why r does not pass, or nil if it does. For empty, see [foundResults].
 func checkReport(r *report.Report, empty []string) (err error) {
 	for _, total := range r.Totals {
 		err = errors.Join(err, checkTotal(total))
@@ -109,7 +108,7 @@ func checkReport(r *report.Report, empty []string) (err error) {
 	for _, w := range r.Waiting {
 		err = errors.Join(err, exitWith(statusUnknown,
 			"%s is from another night, and no sweep has seen %s pass: sweep into that directory again, or remove it "+
-				"once this passes: %s", w.Dir, report.List(w.Files, 1), w.Command))
+				"once none of its files fails: %s", w.Dir, report.List(w.Files, 1), w.Command))
 	}
 	if r.Mixed {
 		err = errors.Join(err, exitWith(statusUnknown,
@@ -169,7 +168,7 @@ func stepError(step report.Step) error {
 type foundResults struct {
 	sweeps []string // directories with result files
 	steps  []report.Step
-	empty  []string // roots that contain neither
+	empty  []string // roots that contain neither, and sweep directories with replay files but no result file
 }
 
 // findResults searches the given directories recursively. It returns each sweep directory and step only once, even if
@@ -187,16 +186,20 @@ func findResults(roots []string) (found foundResults, err error) {
 	for _, root := range roots {
 		hasResults := false
 		err := walkFiles(root, func(name string, isDir bool) error {
-			switch {
+			switch dir := filepath.Dir(name); {
 			case isDir && sweep.HasResults(name):
 				hasResults = true
 				if isNew(name) {
 					found.sweeps = append(found.sweeps, filepath.Clean(name))
 				}
+			case filepath.Ext(name) == ".replay" && sweep.WasSwept(dir) && !sweep.HasResults(dir):
+				if hasResults = true; isNew(dir) { // Its findings may still fail.
+					found.empty = append(found.empty, dir)
+				}
 			case filepath.Base(name) == report.StepFile:
 				hasResults = true
 				if isNew(name) {
-					step, err := report.ReadStep(filepath.Dir(name))
+					step, err := report.ReadStep(dir)
 					found.steps = append(found.steps, step)
 					return err
 				}

@@ -151,6 +151,7 @@ func (c *runCmd) examine(t *tool, s *session.Session, o outcome) (r runReport, e
 		t.stderr.say("ticketsim: --shrink: a run that crashes, hangs or exhausts memory is not shrunk")
 	default:
 		s.ShrinkEffort = int(c.ShrinkEffort)
+		s.Linger() // After a signal, show the shortest run so far.
 		shrunk, err := t.shrink(s, r.outcome)
 		if err != nil {
 			return r, fmt.Errorf("--shrink: %w", err)
@@ -249,15 +250,6 @@ func (t *tool) shrink(s *session.Session, o outcome) (outcome, error) {
 	return o, nil
 }
 
-// session is like [tool.session]. With --shrink, it outlasts a signal by a moment, to show the shortest run so far.
-func (c *runCmd) session(t *tool, spec sim.Spec) (*session.Session, error) {
-	s, err := t.session(spec, c.clientFlags)
-	if err != nil || !c.Shrink {
-		return s, err
-	}
-	return session.New(session.Lingering(s.Adapter())), nil
-}
-
 // decide runs the target seed or replay file. It also returns the session it used, which the caller must close.
 func (c *runCmd) decide(t *tool) (*session.Session, outcome, error) {
 	known, err := loadKnown(c.Known)
@@ -277,7 +269,7 @@ func (c *runCmd) decide(t *tool) (*session.Session, outcome, error) {
 	if err != nil {
 		return nil, outcome{}, err
 	}
-	s, err := c.session(t, file.Spec)
+	s, err := t.session(file.Spec, c.clientFlags)
 	if err != nil {
 		return nil, outcome{}, err
 	}
@@ -340,7 +332,7 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known) (*session.Se
 	if err := c.checkApplicable(t, spec); err != nil {
 		return nil, outcome{}, err
 	}
-	s, err := c.session(t, spec)
+	s, err := t.session(spec, c.clientFlags)
 	if err != nil {
 		return nil, outcome{}, err
 	}

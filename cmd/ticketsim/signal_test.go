@@ -106,7 +106,7 @@ func TestFailureInAWorkerOutlivesItsBatch(t *testing.T) {
 func TestInterruptedRunSaysWhatIsLeft(t *testing.T) {
 	const files = `mkdir d; printf 'scenario calm\nverdict pass\nseeded\ndraws\n' | tee d/1.replay >d/2.replay; `
 	for target, want := range map[string]string{
-		"7":          "ticketsim: interrupted: run 7 did not finish\n$",
+		"7 --shrink": "ticketsim: interrupted: run 7 did not finish\n$",
 		"d/1.replay": "ticketsim: interrupted: run d/1.replay did not finish\n$",
 		"d":          "0 replay files: .*\n.*: 2 of 2 replay files did not finish, starting with d/1.replay\n$",
 	} {

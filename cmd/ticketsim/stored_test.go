@@ -107,6 +107,7 @@ func TestVerdictThatMakesNoSenseIsNoPass(t *testing.T) {
 		{"passed", `"status": 0`, `"status": null`, statusUsage},
 		{"passed", `"status": 0`, `"status": 256`, statusUsage},
 		{"passed", `"status": 0`, `"status": "passed"`, statusUsage},
+		{"passed", `"seeds": 1,`, `"seeds": 9,`, statusUsage},
 		{"failed", `"status": 1`, `"status": 0`, statusViolation},
 	} {
 		dir := t.TempDir()

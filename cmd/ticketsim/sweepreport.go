@@ -53,8 +53,9 @@ func checkFailures(r *sweep.Result) (err error) {
 		err = errors.Join(err, verdictError(v, formatSeeds(r.Verdicts[v])+" "+verdictPhrases[v]))
 	}
 	for _, f := range r.Findings {
-		if v := f.Example.Verdict; f.Runs == 0 { // The counts do not cover its seed.
-			err = errors.Join(err, verdictError(v, fmt.Sprintf("seed %d %s", f.Example.Seed, verdictPhrases[v])))
+		if v := f.Example.Verdict; f.Runs == 0 {
+			reason := fmt.Sprintf("seed %d, which is not counted, %s", f.Example.Seed, verdictPhrases[v])
+			err = errors.Join(err, verdictError(v, reason))
 		}
 	}
 	if ids := r.NewViolations(); len(ids) > 0 && r.Verdicts[sim.Violation] == 0 {

@@ -135,6 +135,12 @@ func On(r *worker.Runner, known spec.Known) *Session { return &Session{Known: kn
 // Fresh returns a new session with the same client and known list, which s's earlier runs cannot affect.
 func (s *Session) Fresh() *Session { return On(worker.NewRunner(s.runner.Adapter), s.Known) }
 
+// Linger closes s, and makes its later runs [Lingering].
+func (s *Session) Linger() {
+	_ = s.Close() // The runs so far have their results.
+	s.runner = worker.NewRunner(Lingering(s.runner.Adapter))
+}
+
 // Adapter returns the session's client. The caller must not modify it.
 func (s *Session) Adapter() *adapter.Adapter { return s.runner.Adapter }
 

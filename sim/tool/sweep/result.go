@@ -139,6 +139,9 @@ func HasResults(dir string) bool {
 	return len(numbers) > 0
 }
 
+// WasSwept reports whether a sweep has used dir, even if its result files are gone.
+func WasSwept(dir string) bool { return exists(filepath.Join(dir, lockName)) }
+
 // ResultNumbers returns the numbers of dir's result files in ascending order. The last is the latest sweep.
 func ResultNumbers(dir string) (numbers []int, err error) {
 	entries, err := os.ReadDir(filepath.Join(dir, resultsDir))
@@ -164,13 +167,25 @@ func ReadResult(dir string, number int) (*Result, error) {
 		return nil, err
 	}
 	r := &Result{Dir: dir}
-	if err = json.Unmarshal(text, r); err == nil && r.Began.IsZero() {
-		err = errors.New("no start time")
-	}
-	if err != nil {
+	if err := cmp.Or(json.Unmarshal(text, r), r.validate()); err != nil {
 		return nil, fmt.Errorf("%s is damaged (%w); sweep into %s again", name, err, dir)
 	}
 	return r, nil
+}
+
+// validate returns an error if no sweep can have written r.
+func (r *Result) validate() error {
+	var judged uint64
+	for _, runs := range r.Verdicts {
+		judged += runs
+	}
+	switch {
+	case r.Began.IsZero():
+		return errors.New("no start time")
+	case judged != r.Seeds:
+		return fmt.Errorf("%d seeds, but verdicts for %d", r.Seeds, judged)
+	}
+	return nil
 }
 
 // Findings returns the findings and replay outcomes of the given sweeps in [Ranked] order, with one entry for each ID

@@ -18,6 +18,7 @@ import (
 )
 
 const (
+	lockName     = "lock"
 	resultsMax   = 100             // result files kept in a directory
 	saveInterval = 2 * time.Second // how much work a killed sweep can lose, apart from its running batches
 )
@@ -43,7 +44,7 @@ type store struct {
 // the error identifies that process. The Result's Known and Code need not be set until [store.begin].
 func openStore(r *Result) (*store, error) {
 	// NFS grants an exclusive lock only on a file that is open for writing.
-	lock := flock.New(filepath.Join(r.Dir, "lock"), flock.SetFlag(os.O_CREATE|os.O_RDWR), flock.SetPermissions(0o666))
+	lock := flock.New(filepath.Join(r.Dir, lockName), flock.SetFlag(os.O_CREATE|os.O_RDWR), flock.SetPermissions(0o666))
 	s := &store{result: r, lock: lock, files: map[string]savedFile{}}
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.close())
@@ -124,9 +125,8 @@ func (s *store) begin(runner *session.Session, comment CommentFunc) error {
 	if s == nil {
 		return nil
 	}
-	s.session, s.comment = runner, comment
-	s.recorder = session.New(session.Lingering(runner.Adapter()))
-	s.recorder.Known = runner.Known
+	s.session, s.recorder, s.comment = runner, runner.Fresh(), comment
+	s.recorder.Linger()
 	switch {
 	case s.unfinished == nil:
 		return s.save()

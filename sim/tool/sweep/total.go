@@ -132,10 +132,10 @@ type Shortfall struct {
 // not count as failures for this purpose.
 func (t *Total) Shortfalls(named ...spec.Checks) (all []Shortfall) {
 	switch {
+	case t.Failed() > 0, len(t.Findings) > 0:
+		return nil
 	case t.Seeds == 0:
 		return []Shortfall{{sim.Unknown, "nothing ran"}}
-	case t.Failed() > 0:
-		return nil
 	}
 
 	for _, name := range t.NotCovered() {
