@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"ticketing/sim"
 )
 
 func numbersIn(t *testing.T, dir string) []int {
@@ -20,7 +22,7 @@ func numbersIn(t *testing.T, dir string) []int {
 func interrupted(t *testing.T) (dir string, first *Result) {
 	first = timed(t.TempDir())
 	s := correct.begin(t, first)
-	first.Seeds, first.Elapsed = 7, time.Minute
+	first.Seeds, first.Verdicts, first.Elapsed = 7, map[sim.Verdict]uint64{sim.Pass: 7}, time.Minute
 	require.NoError(t, s.save())
 	require.NoError(t, s.close())
 	return first.Dir, first
