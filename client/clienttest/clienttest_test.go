@@ -299,6 +299,65 @@ func TestNamesAreRecycled(t *testing.T) {
 	})
 }
 
+// Each lease and each wait ends on time, among many locks whose table entries change hands.
+func TestManyExpiries(t *testing.T) {
+	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
+		const locks = 200
+		l, began := dial(t, s, 0), time.Now()
+		for i := range locks {
+			l.send(fmt.Sprintf("acquire old-%d, lease %d", i, 1+i*7%locks))
+			l.receive(fmt.Sprintf("granted old-%d, token %d, owner 0", i, i+1))
+		}
+		for i := range locks {
+			l.send(fmt.Sprintf("release old-%d, token %d", i, i+1))
+			l.receive(fmt.Sprintf("released old-%d, token %d", i, i+1))
+		}
+
+		// Lock k is released at once to its first waiter. Its second times out at 2k+1, and its third gets it at 2k+2.
+		for i := range locks {
+			k, token := i*37%locks, locks+2*i+1
+			l.send(fmt.Sprintf("acquire %d, owner 0, lease 9000", k),
+				fmt.Sprintf("acquire %d, owner 1, lease %d", k, 2*k+2),
+				fmt.Sprintf("acquire %d, owner 2, wait %d, lease 1", k, 2*k+1),
+				fmt.Sprintf("acquire %d, owner 3, lease 9000", k), fmt.Sprintf("release %d, token %d", k, token))
+			l.receive(fmt.Sprintf("granted %d, token %d, owner 0", k, token),
+				fmt.Sprintf("released %d, token %d", k, token), fmt.Sprintf("granted %d, token %d, owner 1", k, token+1))
+		}
+		for k := range locks {
+			l.receive(fmt.Sprintf("timed-out %d, owner 2", k))
+			require.Equal(t, time.Duration(2*k+1)*time.Second, time.Since(began))
+			l.receive(fmt.Sprintf("granted %d, token %d, owner 3", k, 3*locks+k+1))
+			require.Equal(t, time.Duration(2*k+2)*time.Second, time.Since(began))
+		}
+		require.Equal(t, locks, s.Status().Locks)
+		time.Sleep(9000 * time.Second)
+		require.Zero(t, s.Status().Locks)
+	})
+}
+
+// At its limit on held locks, the server still queues for a held lock, and grants a refused key once there is room.
+func TestLockLimit(t *testing.T) {
+	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
+		const limit, batch = 1 << 17, 256
+		l := dial(t, s, 0)
+		for first := 0; first < limit; first += batch {
+			var requests []string
+			for i := range batch {
+				requests = append(requests, fmt.Sprintf("acquire %d, lease 60", first+i))
+			}
+			l.send(requests...)
+			for range batch {
+				require.Equal(t, wire.OpGranted, l.next(wire.ParseReply).Op)
+			}
+		}
+
+		l.send("acquire late, lease 60", "acquire 0, owner 1, wait 1, lease 60")
+		l.receive("busy late, owner 0", "timed-out 0, owner 1")
+		l.send("release 0, token 1", "acquire late, lease 60")
+		l.receive("released 0, token 1", fmt.Sprintf("granted late, token %d, owner 0", limit+1))
+	})
+}
+
 func TestScriptedFaults(t *testing.T) {
 	inBubble(t, clienttest.Options{}, func(t *testing.T, s *clienttest.Server) {
 		l := dial(t, s, 0)

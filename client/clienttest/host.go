@@ -1,8 +1,6 @@
 package clienttest
 
 import (
-	"slices"
-
 	"ticketing/client/wire"
 	"ticketing/sim/engine/clock"
 	"ticketing/sim/engine/server"
@@ -15,16 +13,16 @@ func (d *host) Resolve(_ int32, m *wire.Message) int32 {
 	if m.Op == wire.OpDigest || m.IsLeaderCheck() {
 		return server.NoKey
 	}
-	d.names.key = d.names.number(m.Key, d.state.Locks)
-	return d.names.key
+	d.requested = d.table.index(m.Key)
+	return d.requested
 }
 
-func (d *host) AppendKey(dst []byte, key int32) []byte { return append(dst, d.names.keys[key]...) }
+func (d *host) AppendKey(dst []byte, key int32) []byte { return append(dst, d.table.locks[key].key...) }
 
 func (d *host) Decide(what server.Decision) bool {
 	switch what {
 	case server.AnswerBusy:
-		return d.full || d.names.key >= locksMax
+		return d.full || d.table.held >= locksMax && !d.state.Locks[d.requested].Held
 	case server.GrantHeldLock:
 		return d.violates(DoubleGrant, d.state.Token+1)
 	}
@@ -47,8 +45,8 @@ func (d *host) violates(v Violation, token uint64) bool {
 func (d *host) Observe(e *server.Event) {
 	if d.opts.Observe != nil {
 		key := ""
-		if int(e.Key) < len(d.names.keys) {
-			key = d.names.keys[e.Key]
+		if int(e.Key) < len(d.table.locks) {
+			key = d.table.locks[e.Key].key
 		}
 		d.opts.Observe(e, key)
 	}
@@ -57,13 +55,14 @@ func (d *host) Observe(e *server.Event) {
 	case server.EventProposed:
 		d.state.CommitNext(d.now, e.Node)
 	case server.EventQueued:
-		(*Server)(d).wakeAt(e.Ends)
+		(*Server)(d).expireAt(e.Key, e.Ends)
 	case server.EventGranted:
 		d.status.Granted++
-		(*Server)(d).wakeAt(e.Ends)
+		(*Server)(d).expireAt(e.Key, e.Ends)
 	case server.EventDenied:
 		d.status.Denied++
 	case server.EventFreed:
+		d.table.free(e.Key)
 		if e.Released {
 			d.status.Released++
 		}
@@ -101,30 +100,3 @@ func (d *host) Write(c int32, frame []byte) {
 
 // Close does nothing, because Observe handles the EventClosed that follows.
 func (d *host) Close(int32) {}
-
-// names maps between the keys on the wire and the numbers that the state machine uses.
-type names struct {
-	keys    []string         // key of each lock, by index
-	numbers map[string]int32 // inverse of keys
-	key     int32            // lock index of the latest request
-}
-
-// number returns the lock index for key. A new key takes over an idle lock if there is one, which bounds memory.
-func (n *names) number(key []byte, locks []server.Lock) int32 {
-	if i, ok := n.numbers[string(key)]; ok {
-		return i
-	}
-
-	i := slices.IndexFunc(locks, func(l server.Lock) bool { return !l.Held && len(l.Queue) == 0 })
-	if i < 0 {
-		i = len(locks)
-	}
-	if i == len(n.keys) {
-		n.keys = append(n.keys, "")
-	}
-
-	delete(n.numbers, n.keys[i])
-	n.keys[i] = string(key)
-	n.numbers[n.keys[i]] = int32(i)
-	return int32(i)
-}

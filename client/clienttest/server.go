@@ -63,7 +63,7 @@ const (
 
 const (
 	connsMax = 1024    // limit on connections; further ones evict an unauthenticated peer or are closed
-	locksMax = 1 << 16 // limit on held locks; further acquires are Busy
+	locksMax = 1 << 17 // limit on held locks; further acquires are Busy
 	queueMax = 1 << 16 // limit on queued acquires; further ones are Busy
 )
 
@@ -87,7 +87,9 @@ type Server struct {
 	full    bool
 	closed  bool
 	status  Status
-	names   names
+
+	table     lockTable
+	requested int32 // lock index of the latest request
 }
 
 // Status is a snapshot of a Server's state and counters.
@@ -129,7 +131,7 @@ func New(o Options) *Server {
 	o.ViolationEvery = cmp.Or(o.ViolationEvery, 20)
 
 	s := &Server{opts: o, start: time.Now(), timerAt: clock.Never}
-	s.names.numbers = map[string]int32{}
+	s.table.byKey = map[string]*tableEntry{}
 	s.listen()
 	s.stalls = make([]Stall, len(s.Addrs))
 
@@ -241,11 +243,7 @@ func (s *Server) Status() Status {
 	status := s.status
 	status.Leader = int(s.state.Leader)
 	status.Leaders = int(s.state.Changes)
-	for i := range s.state.Locks {
-		if s.state.Locks[i].Held {
-			status.Locks++
-		}
-	}
+	status.Locks = s.table.held
 	return status
 }
 
@@ -265,13 +263,25 @@ func (s *Server) advance() {
 	}
 }
 
-// expire ends the leases and waits that are due, and schedules the next expiry. It visits all locks and waiters.
+// expire ends the leases and waits that are due, and schedules the next expiry.
 func (s *Server) expire() {
 	s.timerAt = clock.Never
-	if s.state.Leader >= 0 {
-		s.state.ExpireAll(s.now)
-		s.wakeAt(s.state.Deadline())
+	if s.state.Leader < 0 {
+		return
 	}
+	for s.table.nextWake() <= s.now {
+		index := s.table.takeWake()
+		if next := s.state.ExpireKey(s.now, index); s.state.Locks[index].Held {
+			s.table.hold(index, next)
+		}
+	}
+	s.wakeAt(s.table.nextWake())
+}
+
+// expireAt schedules the end of a held lock's lease, or of one of its waits.
+func (s *Server) expireAt(index int32, at clock.Time) {
+	s.table.hold(index, at)
+	s.wakeAt(s.table.nextWake())
 }
 
 // wakeAt makes the timer fire no later than at. It never postpones the timer, since firing early is harmless.

@@ -16,8 +16,8 @@
 //     deposed leader keeps accepting requests, without committing them, until StepDown.
 //  2. Call Begin, Open and Challenge for each connection, pass incoming bytes to Receive, and call Closed when it ends.
 //  3. Call CommitNext once for each EventProposed, immediately or later.
-//  4. When Deadline is reached, either call ExpireAll or call Expire until Expired returns 0. Leases and waits never
-//     expire on their own.
+//  4. When Deadline is reached, either call ExpireAll or call Expire until Expired returns 0. A host with many
+//     keys may track each Event.Ends and call ExpireKey instead. Leases and waits never expire on their own.
 //  5. Use a single monotonic global clock for all "now" arguments. Each node derives its local time from this clock.
 //
 // In method signatures, n is an index into Server.Nodes, and c is a slot: an index into Server.Sessions.

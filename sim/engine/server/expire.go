@@ -80,17 +80,33 @@ func (s *Server) Expire(now clock.Time, k int) (denied Waiter, wait bool) {
 
 // ExpireAll expires all due leases and then all due waits. It takes linear time, whereas calling Expire in a loop is
 // quadratic. It panics if there is no leader.
-func (s *Server) ExpireAll(now clock.Time) {
+func (s *Server) ExpireAll(now clock.Time) { s.expireKeys(now, 0, int32(len(s.Locks))) }
+
+// ExpireKey is like ExpireAll for a single key. It returns when the key's next lease or wait expires, on the leader's
+// clock, or clock.Never.
+func (s *Server) ExpireKey(now clock.Time, key int32) clock.Time {
+	s.expireKeys(now, key, key+1)
+	l, next := &s.Locks[key], clock.Never
+	if l.Held {
+		next = l.Ends
+	}
+	for i := range l.Queue {
+		next = min(next, l.Queue[i].Ends)
+	}
+	return next
+}
+
+func (s *Server) expireKeys(now clock.Time, from, to int32) {
 	local := s.local(s.Leader, now)
-	for key := range s.Locks {
+	for key := from; key < to; key++ {
 		if l := &s.Locks[key]; l.Held && l.Ends <= local {
-			s.expireLease(now, int32(key))
+			s.expireLease(now, key)
 		}
 	}
 
 	// Collect the waiters first, because sending a reply may close a session and modify the queues.
 	var due []Waiter
-	s.dequeueFunc(func(w Waiter) bool {
+	s.dequeueFunc(s.Locks[from:to], func(w Waiter) bool {
 		if w.Ends <= local {
 			due = append(due, w)
 		}

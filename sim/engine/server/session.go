@@ -285,7 +285,7 @@ func (s *Server) Closed(c int32) {
 
 // dropQueued removes a closed connection's queued acquires.
 func (s *Server) dropQueued(conn ReplyTo) {
-	s.dequeueFunc(func(w Waiter) bool {
+	s.dequeueFunc(s.Locks, func(w Waiter) bool {
 		dropped := w.Reply.Conn == conn.Conn && w.Reply.Incarnation == conn.Incarnation
 		if dropped {
 			s.emit(Event{Kind: EventDropped, Key: w.Key, Owner: w.Owner, Conn: conn.Conn})

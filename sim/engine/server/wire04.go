@@ -28,7 +28,7 @@ func (s *Server) challenge04(c int32, nonce []byte) {
 // loseQueued drops queued acquires after a leader change. It drops those from closed sessions and those on any node n
 // for which lost(n) is true. For open sessions, it saves the request IDs so that redirectLost can reply later.
 func (s *Server) loseQueued(lost func(n int16) bool) {
-	s.dequeueFunc(func(w Waiter) bool {
+	s.dequeueFunc(s.Locks, func(w Waiter) bool {
 		if s.reachable(w.Reply) {
 			sess := &s.Sessions[w.Reply.Conn]
 			if !lost(sess.Node) {
