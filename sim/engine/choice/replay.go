@@ -3,12 +3,13 @@ package choice
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
 // A Draw records one call to [Source.Choose].
 //
-// During replay, the zero Draw matches any label and yields 0. [ParseText] uses it for the zeros at the end of a
+// During replay, the zero Draw matches any label and yields 0. A [Parser] uses it for the zeros at the end of a
 // recording, because the text format does not store their labels.
 type Draw struct {
 	Name  string // the label's name
@@ -17,7 +18,13 @@ type Draw struct {
 }
 
 // String formats d as "name value/n".
-func (d Draw) String() string { return fmt.Sprintf("%s %d/%d", d.Name, d.Value, d.N) }
+func (d Draw) String() string { return string(d.appendText(nil)) }
+
+func (d Draw) appendText(dst []byte) []byte {
+	dst = append(dst, d.Name...)
+	dst = strconv.AppendInt(append(dst, ' '), int64(d.Value), 10)
+	return strconv.AppendInt(append(dst, '/'), int64(d.N), 10)
+}
 
 // Recorder is a [Source] that forwards to another source and records the draws.
 type Recorder struct {
@@ -38,9 +45,17 @@ func (r *Recorder) Choose(label Label, n int) int {
 	if n > 1 && len(r.Draws) == MaxDraws {
 		r.Overflow = true
 	} else if n > 1 {
-		r.Draws = append(r.Draws, Draw{Name: label.Name, N: n, Value: value})
+		r.Draws = appendDraw(r.Draws, Draw{Name: label.Name, N: n, Value: value})
 	}
 	return value
+}
+
+// appendDraw doubles a full slice. The built-in append adds only a quarter, and so copies a long recording five times.
+func appendDraw(draws []Draw, d Draw) []Draw {
+	if len(draws) == cap(draws) {
+		draws = slices.Grow(draws, len(draws))
+	}
+	return append(draws, d)
 }
 
 // Replay is a [Source] that repeats recorded draws. The zero value always returns 0.

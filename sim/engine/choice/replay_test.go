@@ -147,13 +147,14 @@ func TestOdometerRejectsNondeterminism(t *testing.T) {
 	})
 }
 
-func parseText(text []byte) (draws []choice.Draw, err error) {
+func parseText(text []byte) ([]choice.Draw, error) {
+	var p choice.Parser
 	for line := range strings.Lines(string(text)) {
-		if draws, err = choice.AppendLine(draws, strings.TrimSuffix(line, "\n")); err != nil {
+		if err := p.Add(strings.TrimSuffix(line, "\n")); err != nil {
 			return nil, err
 		}
 	}
-	return draws, nil
+	return p.Draws, nil
 }
 
 func TestTextRoundTrip(t *testing.T) {
@@ -214,8 +215,7 @@ func TestTextErrors(t *testing.T) {
 	for _, line := range []string{"b", "b 0", "b 0/2 ", "b  0/2", "b 00/2", "b -1/2", "b 0/2 x", "b 0/2 x0", "b 0/2 2",
 		"b 0/9999999999", "b 0/2\r", "b 2/2", "b 0/1", " 0/2", "B 0/2", strings.Repeat("b", 65) + " 0/2",
 		"b 0/2 x1048577", "zeros 0", "zeros 1048577"} {
-		_, err := choice.AppendLine(nil, line)
-		require.Error(t, err, line)
+		require.Error(t, new(choice.Parser).Add(line), line)
 	}
 }
 

@@ -34,7 +34,7 @@ func AppendText(dst []byte, draws []Draw) []byte {
 			continue
 		}
 
-		dst = append(dst, d.String()...)
+		dst = d.appendText(dst)
 		if run > 1 {
 			dst = fmt.Appendf(dst, " x%d", run)
 		}
@@ -53,35 +53,61 @@ var (
 	zerosLine = regexp.MustCompile(`^zeros ([1-9]\d{0,8})$`)
 )
 
-// AppendLine parses one line of [AppendText], without its newline, and appends its draws to those of the earlier lines.
-// A final "zeros N" line expands to N zero Draws. AppendLine returns an error rather than exceed MaxDraws.
-func AppendLine(draws []Draw, line string) ([]Draw, error) {
-	if len(draws) > 0 && draws[len(draws)-1] == (Draw{}) {
-		return nil, errors.New("nothing may follow the final zeros")
+// A Parser reads the text of [AppendText], line by line. The zero value is ready to use.
+type Parser struct {
+	Draws []Draw // the draws of the lines so far
+
+	// parsed avoids matching a pattern again, because a million lines have only a few hundred distinct texts.
+	parsed map[string]repeatedDraw
+}
+
+// A repeatedDraw is the content of one line.
+type repeatedDraw struct {
+	Draw
+	count int
+}
+
+// Add parses one line, without its newline. A final "zeros N" line expands to N zero Draws. Add returns an error rather
+// than exceed MaxDraws.
+func (p *Parser) Add(line string) (err error) {
+	if len(p.Draws) > 0 && p.Draws[len(p.Draws)-1] == (Draw{}) {
+		return errors.New("nothing may follow the final zeros")
 	}
 
+	d, ok := p.parsed[line]
+	if !ok {
+		if d, err = parseLine(line); err != nil {
+			return err
+		}
+		if p.parsed == nil {
+			p.parsed = map[string]repeatedDraw{}
+		}
+		p.parsed[line] = d
+	}
+
+	if d.count > MaxDraws-len(p.Draws) {
+		return fmt.Errorf("more than %d draws", MaxDraws)
+	}
+	for range d.count {
+		p.Draws = appendDraw(p.Draws, d.Draw)
+	}
+	return nil
+}
+
+func parseLine(line string) (d repeatedDraw, err error) {
 	// The patterns guarantee valid numbers.
-	var d Draw
-	var count int
 	if m := drawLine.FindStringSubmatch(line); m != nil {
 		d.Name = m[1]
 		d.Value, _ = strconv.Atoi(m[2])
 		d.N, _ = strconv.Atoi(m[3])
-		count, _ = strconv.Atoi(cmp.Or(m[4], "1"))
+		d.count, _ = strconv.Atoi(cmp.Or(m[4], "1"))
 		if d.Value >= d.N || d.N < 2 {
-			return nil, fmt.Errorf("invalid draw %d/%d", d.Value, d.N)
+			return d, fmt.Errorf("invalid draw %d/%d", d.Value, d.N)
 		}
 	} else if m := zerosLine.FindStringSubmatch(line); m != nil {
-		count, _ = strconv.Atoi(m[1])
+		d.count, _ = strconv.Atoi(m[1])
 	} else {
-		return nil, errors.New(`not "name value/n [xcount]" or "zeros count"`)
+		return d, errors.New(`not "name value/n [xcount]" or "zeros count"`)
 	}
-
-	if count > MaxDraws-len(draws) {
-		return nil, fmt.Errorf("more than %d draws", MaxDraws)
-	}
-	for range count {
-		draws = append(draws, d)
-	}
-	return draws, nil
+	return d, nil
 }

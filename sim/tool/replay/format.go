@@ -47,6 +47,7 @@ func Parse(text []byte) (*File, error) { return read(bytes.NewReader(text)) }
 func read(in io.Reader) (*File, error) {
 	var f File
 	var comment strings.Builder
+	var draws choice.Parser
 	var seedErr error
 	inHeader, last := true, 0
 	err := format.Read(in, func(line string, number int) (err error) {
@@ -56,7 +57,7 @@ func read(in io.Reader) (*File, error) {
 			comment.WriteString(strings.TrimPrefix(body, " ") + "\n")
 		case isComment:
 		case !inHeader:
-			f.Draws, err = choice.AppendLine(f.Draws, line)
+			err = draws.Add(line)
 		case line == "draws":
 			inHeader = false
 		default:
@@ -75,7 +76,7 @@ func read(in io.Reader) (*File, error) {
 	if inHeader {
 		return nil, fmt.Errorf("line %d: truncated: no draws", last+1)
 	}
-	f.Comment = comment.String()
+	f.Comment, f.Draws = comment.String(), draws.Draws
 
 	// A malformed seed is an error only in a seed-only file. A file with draws does not need its seed to replay.
 	if f.Seeded && seedErr != nil {
