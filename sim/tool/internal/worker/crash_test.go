@@ -1,6 +1,7 @@
 package worker_test
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/engine/choice"
 	"ticketing/sim/tool/internal/worker"
 	"ticketing/sim/tool/session"
 )
@@ -91,6 +93,43 @@ func TestCrashInsideClientIsAViolation(t *testing.T) {
 	res := runIsolated(t, strangers("Step", func() { recurse(0) }))
 	require.Equal(t, "crash:stack-overflow", res.ID())
 	require.Contains(t, res.Evidence[1], "recurse, crash_test.go:")
+}
+
+// A worker sends its calls in bulk, and sends them again when it locates a crash. Each must arrive exactly once.
+func TestLongRunDeliversEveryCallBeforeItsCrash(t *testing.T) {
+	const lastStep = 3000
+	observe := func(isolate func(*adapter.Adapter) *adapter.Adapter, crash func()) (events []string, _ []choice.Draw) {
+		steps, starts := 0, 0
+		r := worker.NewRunner(isolate(strangers("Step", func() {
+			if steps++; steps == lastStep {
+				crash()
+			}
+		})))
+		defer r.Close()
+		var seeded choice.Seeded
+		seeded.Reset(1)
+		draws := choice.Recorder{Source: &seeded}
+		res, err := r.Run(1, sim.Config{
+			Spec: sim.Spec{Scenario: "calm", Ops: lastStep}, Source: &draws, Start: func(*trace.Header) { starts++ },
+			Event: func(e *trace.Event) {
+				if e.Kind != trace.BytesInFlight { // Only a process that survives the run reports these.
+					events = append(events, fmt.Sprint(e.Step, e.At, e))
+				}
+			},
+		})
+		require.NoError(t, err)
+		require.True(t, res.Fails())
+		require.Equal(t, 1, starts)
+		return events, draws.Draws
+	}
+
+	events, draws := observe(func(a *adapter.Adapter) *adapter.Adapter {
+		return session.Isolate(a, "-test.run=^"+t.Name()+"$")
+	}, func() { os.Exit(7) })
+	wantEvents, wantDraws := observe(func(a *adapter.Adapter) *adapter.Adapter { return a }, func() { panic("bug") })
+	require.Greater(t, min(len(events), len(draws)), worker.CallsMax)
+	require.Equal(t, wantEvents, events)
+	require.Equal(t, wantDraws, draws)
 }
 
 func TestCrashThatDoesNotRecurStillFails(t *testing.T) {

@@ -187,7 +187,7 @@ func (s *server) explore(j *exploreJob) (explore.Report, error) {
 		polls++
 		s.traced = polls >= j.TraceFrom
 		s.watchdog.allowExtraHeap(stateBytesMax * uint64(states))
-		s.sendNow(message{Poll: &poll{Count: polls, States: states}})
+		s.send(message{Poll: &poll{Count: polls, States: states}})
 		select {
 		case <-s.jobs:
 			return true
@@ -197,7 +197,7 @@ func (s *server) explore(j *exploreJob) (explore.Report, error) {
 	}
 	j.Options.Watch = func(inClient bool, path func() []choice.Draw) {
 		if s.traced && inClient {
-			s.send(message{Path: path()}) // Flushed by reportCrossing below.
+			s.send(message{Path: path()})
 		}
 		s.reportCrossing(inClient)
 	}

@@ -21,11 +21,12 @@ type job struct {
 }
 
 // A runJob holds the arguments to Runner.Run. The callbacks and the random source in a Config cannot be sent to another
-// process. Instead, the worker sends a message for each call, and the parent makes the call on its behalf.
+// process. Instead, the worker sends the arguments of each call, and the parent makes the call on its behalf.
 type runJob struct {
 	Seed   uint64
-	Config sim.Config       // the source and callbacks are not transmitted
-	Source *choice.Snapshot // a copy of Config.Source, or nil to draw from Seed
+	Config sim.Config          // the source and callbacks are not transmitted
+	Source *choice.Snapshot    // a copy of Config.Source, or nil to draw from Seed
+	Draws  packed[choice.Draw] // Source.Draws, which is sent empty
 
 	SendHeader bool // forward the trace header to the parent's Config.Start
 	SendEvents bool // forward events to the parent's Config.Event
@@ -34,7 +35,7 @@ type runJob struct {
 	// Traced makes the worker report the start of every step and every transfer of control to or from the client. It
 	// also disables buffering, which is slow but ensures that no messages are lost in a crash.
 	Traced bool
-	// Shown disables buffering and reports each step, so that printed output is correctly interleaved with events.
+	// Shown sends each event and the start of each step at once, so that prints are correctly interleaved with events.
 	Shown bool
 
 	print func(line string) // if not nil, receives the job's printed output; not transmitted
@@ -47,18 +48,13 @@ type shrinkJob struct {
 	Budget int64
 }
 
-// A message is sent from a worker process to its parent. At most one field besides Index is set.
+// A message is sent from a worker process to its parent. At most one field is set.
 type message struct {
-	// Index lets the parent skip duplicate messages when a run restarts after a crash. Header, Event and Draw messages
-	// are numbered consecutively from 1. For all other messages, Index is 0.
-	Index int
-
 	Reply *reply // completes a job; also sent at startup to signal readiness
 
 	Failure  *sim.Result   // see [Batch]
 	Header   *trace.Header // argument to Config.Start
-	Event    *trace.Event  // argument to Config.Event
-	Draw     *draw
+	Calls    *calls
 	Crossing *crossing
 	Step     *stepStart
 	Progress *ShrinkProgress
@@ -95,12 +91,6 @@ func (r *reply) err() error {
 }
 
 type (
-	// A draw holds the arguments of a call to choice.Source.Choose, so that the parent can repeat the call. The result
-	// is not included, because the parent's source is identical to the worker's and returns the same value.
-	draw struct {
-		Label choice.Label
-		N     int
-	}
 	// A crossing marks a transfer of control from the simulator to the client or back.
 	crossing struct{ InClient bool }
 	// A stepStart marks the start of a simulation step.

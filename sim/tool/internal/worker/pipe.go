@@ -24,8 +24,7 @@ const (
 	// endLine is a line with no payload. The parent writes it to the pipe after the process exits.
 	endLine = linePrefix + "\n"
 
-	bufferBytesMax = 64 << 10 // a sender flushes its buffer at this size
-	textBytesMax   = 64 << 10 // printed lines longer than this may be split
+	textBytesMax = 64 << 10 // printed lines longer than this may be split
 
 	// crashReportMax is how many bytes at the end of a worker's output are searched for a crash report. It is large
 	// enough to hold a stack dump.
@@ -45,27 +44,11 @@ func newSender(out io.Writer) *sender {
 	return s
 }
 
-// send buffers m and flushes the buffer if it is full. Buffered messages are lost in a crash.
+// send writes m at once, so that a crash cannot lose it.
 func (s *sender) send(m message) {
-	s.encode(m)
-	if s.pending.Len() >= bufferBytesMax {
-		s.flush()
-	}
-}
-
-// sendNow is like send, but flushes immediately.
-func (s *sender) sendNow(m message) {
-	s.encode(m)
-	s.flush()
-}
-
-func (s *sender) encode(m message) {
 	if err := s.encoder.Encode(m); err != nil {
 		panic(err) // Encoding a message cannot fail.
 	}
-}
-
-func (s *sender) flush() {
 	for payload := range slices.Chunk(s.pending.Bytes(), payloadBytesMax) {
 		line := base64.StdEncoding.AppendEncode([]byte(linePrefix), payload)
 		_, _ = s.out.Write(append(line, '\n')) // If the parent is gone, readJobs exits the process.

@@ -24,7 +24,7 @@ func TestPrintsAndMessagesShareThePipe(t *testing.T) {
 	s := newSender(&pipe)
 	for _, text := range texts {
 		pipe.WriteString(text)
-		s.sendNow(message{Reply: &reply{Err: long}})
+		s.send(message{Reply: &reply{Err: long}})
 	}
 	pipe.WriteString("last words" + endLine + "a process that the client has started goes on\n")
 

@@ -11,7 +11,7 @@ import (
 	"ticketing/sim/internal/scenario"
 )
 
-// This file implements the parent's side of a single run in a worker process. See server.runConfig for the worker's
+// This file implements the parent's side of a single run in a worker process. See server.run for the worker's
 // side.
 
 // runInWorker runs a seed in the worker process. If the process crashes, the result shows which step crashed and
@@ -61,9 +61,13 @@ func newRunJob(seed uint64, c sim.Config) (runJob, error) {
 		return runJob{}, errors.New("worker: this kind of source cannot be sent to a worker process")
 	}
 
+	for _, d := range j.Source.Draws {
+		j.Draws.add(d)
+	}
+	j.Source.Draws = nil
+
 	// The worker draws from a copy of c.Source. Have it send back every draw to keep the original up to date, since the
-	// caller may inspect the source (a Recorder, for example) afterward. Sending draws takes longer than the run
-	// itself, so don't bother for a Branch, which has no state worth inspecting.
+	// caller may inspect the source (a Recorder, for example) afterward. A Branch has no state worth inspecting.
 	_, isBranch := c.Source.(*choice.Branch)
 	j.SendDraws = !isBranch
 	return j, nil
@@ -127,31 +131,25 @@ func (r *Runner) runTraced(j runJob, caller *relay) (outcome, error) {
 
 // A relay forwards a worker process's draws and events to the source and callbacks in the caller's Config.
 //
-// After a crash, the run restarts in a new process and resends the same messages. The relay is shared across attempts
-// so that it can deliver each message only once.
+// After a crash, the run restarts in a new process and resends the same calls. The relay is shared across attempts so
+// that it can make each call only once.
 type relay struct {
-	config    *sim.Config
-	delivered int       // highest message.Index delivered so far
-	current   stepStart // the current step; set only if the job is Traced or Shown
+	config  *sim.Config
+	started bool       // Config.Start has been called
+	made    callCounts // the calls made so far
+	current stepStart  // the current step; set only if the job is Traced or Shown
 }
 
 // handle delivers m to the appropriate source or callback. It is a process.do handler that never abandons the job.
 func (r *relay) handle(m *message) bool {
-	if m.Step != nil {
-		r.current = *m.Step
-	}
-	if m.Index <= r.delivered { // Skip duplicates and tracing messages, whose Index is 0.
-		return true
-	}
-
-	r.delivered = m.Index
 	switch {
-	case m.Draw != nil:
-		r.config.Source.Choose(m.Draw.Label, m.Draw.N) // Keep the source in sync with the worker's copy.
-	case m.Header != nil:
+	case m.Step != nil:
+		r.current = *m.Step
+	case m.Header != nil && !r.started:
+		r.started = true
 		r.config.Start(m.Header)
-	default:
-		r.config.Event(m.Event)
+	case m.Calls != nil:
+		m.Calls.repeat(r.config, &r.made)
 	}
 	return true
 }
