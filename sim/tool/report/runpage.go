@@ -32,28 +32,49 @@ const (
 
 // Explain replays f and returns the data for an HTML page that explains the run. It fails only if s.Run does.
 func Explain(s *session.Session, f *replay.File) (*Run, error) {
-	recorder := timeline.NewRecorder(f)
-	marks := &plotter{began: trace.Never}
-	run, err := f.Replay(s, recorder.Config(sim.Config{Event: marks.observe}))
+	x := NewExplainer(f)
+	run, err := f.Replay(s, x.Config(sim.Config{}))
 	if err != nil {
 		return nil, err
 	}
-	r := &Run{Timeline: recorder.Timeline(&run.Result)}
+	return x.Run(&run.Result), nil
+}
+
+// An Explainer collects the data for a page while a run proceeds. It is used like a [timeline.Recorder].
+type Explainer struct {
+	recorder *timeline.Recorder
+	marks    plotter
+}
+
+// NewExplainer returns an Explainer for a run that is expected to end as f did.
+func NewExplainer(f *replay.File) *Explainer {
+	return &Explainer{recorder: timeline.NewRecorder(f), marks: plotter{began: trace.Never}}
+}
+
+// Config returns a copy of base that reports the run to x. It replaces base.Event.
+func (x *Explainer) Config(base sim.Config) sim.Config {
+	base.Event = x.marks.observe
+	return x.recorder.Config(base)
+}
+
+// Run returns the page's data. res is the run's result.
+func (x *Explainer) Run(res *sim.Result) *Run {
+	r := &Run{Timeline: x.recorder.Timeline(res)}
 	failure := trace.Never
-	if run.Result.Verdict != sim.Pass {
-		failure = run.Result.At
+	if res.Verdict != sim.Pass {
+		failure = res.At
 	}
 
 	var history strings.Builder
-	h := recorder.History()
+	h := x.recorder.History()
 	if len(h.Ops) >= plotOpsMin {
-		r.plot = marks.plot(h, failure)
+		r.plot = x.marks.plot(h, failure)
 	}
 	if len(h.Ops) > 0 && len(h.Ops) <= visualizationOpsMax &&
 		checker.New().Visualize(&history, h, checker.Check(h)) == nil {
 		r.History = history.String()
 	}
-	return r, nil
+	return r
 }
 
 // Write writes the page as a self-contained HTML file.

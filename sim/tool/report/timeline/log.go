@@ -30,7 +30,7 @@ type logWindow struct {
 // Log adds a printed line after the latest recorded event. Use it for output that is not already part of the trace.
 func (r *Recorder) Log(line trace.LogLine) {
 	if e := line.Event(); e.Step <= r.lastStep {
-		r.add(stamped{Event: *e})
+		r.add(&stamped{Event: *e})
 		r.limitLog(e)
 	}
 }
@@ -55,7 +55,7 @@ func (r *Recorder) trimLog() {
 		}
 	}
 	r.log = logWindow{dropped: r.log.dropped + max(0, excess)}
-	r.recent = slices.DeleteFunc(r.recent, func(e stamped) bool {
+	r.recent = slices.DeleteFunc(r.recent, func(e *stamped) bool {
 		if e.Kind != trace.ClientLogged {
 			return false
 		}

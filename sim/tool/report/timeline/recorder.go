@@ -64,10 +64,11 @@ type connKey struct {
 func connKeyOf(e *trace.Event) connKey { return connKey{e.Client, e.Incarnation, e.Conn} }
 
 // NewRecorder returns an empty Recorder for a replay of f. It uses f, which may be nil, to predict the failing step.
+// If f passes, the Recorder keeps only the last [StepsMax] steps.
 func NewRecorder(f *replay.File) *Recorder {
 	var w window
 	if f != nil {
-		w.failureStep = f.Step
+		w.failureStep, w.passes = f.Step, f.Verdict == sim.Pass
 	}
 	lastStep := int64(math.MaxInt64)
 	if f != nil && property.OfHistory(f.Property) {
@@ -112,7 +113,7 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 			r.timeline.traced++
 		}
 		if e.Step <= r.lastStep {
-			r.add(stamped{Event: e.Clone(), from: from, to: r.history.Stamps()})
+			r.add(&stamped{Event: e.Clone(), from: from, to: r.history.Stamps()})
 			r.limitLog(e)
 		}
 		if base.Event != nil {
@@ -131,7 +132,7 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	r.trimLog()
 	r.result = *res
 	for i, needed := range r.neededEarlier() {
-		e := &r.earlier[i]
+		e := r.earlier[i]
 		_, known := r.conns[connKeyOf(&e.Event)]
 		switch {
 		case needed:
@@ -144,8 +145,9 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 			r.lifecycles.add(&e.Event)
 		}
 	}
-	for i := range r.recent {
-		r.observeStamped(&r.recent[i])
+	r.timeline.Events = slices.Grow(r.timeline.Events, len(r.recent)+1)
+	for _, e := range r.recent {
+		r.observeStamped(e)
 	}
 
 	t := &r.timeline
@@ -209,10 +211,8 @@ func (r *Recorder) neededEarlier() []bool {
 	whole := NewRecorder(nil)
 	whole.header, whole.history, whole.now, whole.result = r.header, r.history, r.now, r.result
 	whole.timeline.Events = make([]Event, 0, len(r.earlier)+len(r.recent)+1)
-	for _, events := range [][]stamped{r.earlier, r.recent} {
-		for i := range events {
-			whole.observeStamped(&events[i])
-		}
+	for _, e := range slices.Concat(r.earlier, r.recent) {
+		whole.observeStamped(e)
 	}
 	whole.explain(&r.result)
 

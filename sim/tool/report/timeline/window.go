@@ -17,10 +17,11 @@ const earlierMax = 1 << 17
 
 // A window buffers the trace events that may be needed to build a timeline.
 type window struct {
-	earlier []stamped // older events, with most details dropped
-	recent  []stamped // all events from at least the last StepsMax steps
+	earlier []*stamped // older events, with most details dropped
+	recent  []*stamped // all events from at least the last StepsMax steps
 
 	failureStep int64 // step in which the failure is expected; slide keeps all of this step's events
+	passes      bool  // no failure is expected, so slide keeps no events
 }
 
 // stamped is a trace event tagged with the sequence numbers of the calls and returns that it added to the history.
@@ -29,7 +30,7 @@ type stamped struct {
 	from, to int // history sequence numbers in the range (from, to]
 }
 
-func (w *window) add(e stamped) {
+func (w *window) add(e *stamped) {
 	w.recent = append(w.recent, e)
 	w.slide(2 * StepsMax) // slide in batches to amortize the cost of copying
 }
@@ -42,8 +43,16 @@ func (w *window) slide(limit int64) {
 		return
 	}
 
-	first := slices.IndexFunc(w.recent, func(e stamped) bool { return e.Step >= w.recent[last].Step-StepsMax })
-	for _, e := range w.recent[:first] {
+	first := slices.IndexFunc(w.recent, func(e *stamped) bool { return e.Step >= w.recent[last].Step-StepsMax })
+	if !w.passes {
+		w.keep(w.recent[:first])
+	}
+	w.recent = slices.Delete(w.recent, 0, first)
+}
+
+// keep adds those events to w.earlier that may help to explain a failure.
+func (w *window) keep(events []*stamped) {
+	for _, e := range events {
 		if len(w.earlier) == earlierMax {
 			w.evict()
 		}
@@ -51,7 +60,6 @@ func (w *window) slide(limit int64) {
 			w.earlier = append(w.earlier, e)
 		}
 	}
-	w.recent = slices.Delete(w.recent, 0, first)
 }
 
 // isArrival reports whether e records the arrival of bytes. Such events distinguish unread messages from lost ones.
@@ -86,7 +94,7 @@ func (w *window) evict() {
 		}
 	}
 
-	var spared []stamped
+	var spared []*stamped
 	for i, e := range w.earlier[:quarter] {
 		bounds := slices.Contains(connectionBounds, e.Kind) && needed[connKeyOf(&e.Event)]
 		if bounds || oldest[i].active() {

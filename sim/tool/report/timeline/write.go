@@ -90,34 +90,44 @@ func (e *Event) mark() string {
 
 // WriteJSON writes the timeline in the format described in the package documentation. It returns the first write error.
 func (t *Timeline) WriteJSON(w io.Writer) error {
+	// Exactly one field of a line is set.
+	type line struct {
+		Run        *Run        `json:"run,omitempty"`
+		Connection *Connection `json:"connection,omitempty"`
+		Event      *Event      `json:"event,omitempty"`
+		Detail     *Event      `json:"detail,omitempty"`
+		Message    *Message    `json:"message,omitempty"`
+		Evidence   *Evidence   `json:"evidence,omitempty"`
+		Stacks     *Stacks     `json:"stacks,omitempty"`
+	}
 	out := json.NewEncoder(w)
 	out.SetEscapeHTML(false)
 	var err error
-	write := func(kind string, value any) {
+	write := func(l line) {
 		if err == nil {
-			err = out.Encode(map[string]any{kind: value})
+			err = out.Encode(&l)
 		}
 	}
 
-	write("run", t.Run)
-	for _, c := range t.Connections {
-		write("connection", c)
+	write(line{Run: &t.Run})
+	for i := range t.Connections {
+		write(line{Connection: &t.Connections[i]})
 	}
-	for _, e := range t.Events {
-		if e.N > 0 {
-			write("event", e)
+	for i := range t.Events {
+		if e := &t.Events[i]; e.N > 0 {
+			write(line{Event: e})
 		} else {
-			write("detail", e)
+			write(line{Detail: e})
 		}
 	}
-	for _, m := range t.Messages {
-		write("message", m)
+	for i := range t.Messages {
+		write(line{Message: &t.Messages[i]})
 	}
-	for _, e := range t.Evidence {
-		write("evidence", e)
+	for i := range t.Evidence {
+		write(line{Evidence: &t.Evidence[i]})
 	}
-	for _, s := range t.Stacks {
-		write("stacks", s)
+	for i := range t.Stacks {
+		write(line{Stacks: &t.Stacks[i]})
 	}
 	return err
 }
