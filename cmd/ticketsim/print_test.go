@@ -37,6 +37,8 @@ func printingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 		fmt.Println("fatal error: only a print")
 		debug.PrintStack()
 		fmt.Print("last words")
+	case printKind == "later-runs" && in.Kind == demux.InputAcquire && stepsTaken.Add(1) > 1:
+		fmt.Println("not the first acquire")
 	case printKind == "much":
 		fmt.Println(strings.Repeat("x", 10_000))
 	case printKind == "endless":

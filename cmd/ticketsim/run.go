@@ -160,11 +160,27 @@ func (c *runCmd) examine(t *tool, s *session.Session, o outcome) (r runReport, e
 		r = runReport{outcome: shrunk}
 	}
 
-	if r.timeline != nil || !c.mustShow(s, &r.outcome) {
-		return r, nil
+	if o.File != "" && !c.mustShow(s, &r.outcome) {
+		if r.outcome, err = replayAgain(s, r.outcome); err != nil {
+			return r, err
+		}
 	}
-	r, _, err = c.show(t, s, r.outcome)
+	if r.timeline == nil && c.mustShow(s, &r.outcome) {
+		r, _, err = c.show(t, s, r.outcome)
+	}
+	if r.lostPrints {
+		r, _, err = c.show(t, s, r.outcome)
+	}
 	return r, err
+}
+
+// replayAgain repeats the run of a replay file that is not shown, because a nondeterministic client may fail only then.
+func replayAgain(s *session.Session, o outcome) (outcome, error) {
+	again, err := o.Replayed.File.Replay(s, sim.Config{Start: func(h *trace.Header) { o.header = *h }})
+	if err != nil {
+		return o, err
+	}
+	return o.withRepetition(again), nil
 }
 
 // runAgain simulates o's seed a second time, and compares the two runs. The first run told us how long the run is and
@@ -218,8 +234,11 @@ func (c *runCmd) shrinkFlag() string {
 
 // mustShow reports whether the output needs the events or the debug prints of o's run.
 func (c *runCmd) mustShow(s *session.Session, o *outcome) bool {
-	isRequested := c.Trace || c.Stacks || c.JSON || c.History != "" || c.Record != ""
-	return isRequested || o.File != "" || o.Result.Verdict != sim.Pass || s.HidesRuns()
+	isRequested := c.Trace || c.Stacks || c.JSON || c.History != ""
+	// A new replay file quotes the events of a short run, and a short run of a replay file is explained if only its
+	// repetition fails.
+	isCheap := (c.Record != "" || o.File != "") && o.Result.Steps <= timeline.StepsMax
+	return isRequested || isCheap || o.Result.Verdict != sim.Pass || s.HidesRuns()
 }
 
 // writeHistory implements --history.
@@ -341,14 +360,21 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known) (*session.Se
 	p := t.begin(work{activity: "running the simulation"})
 	defer p.end()
 	var header trace.Header
-	res, err := s.Run(seed, sim.Config{
-		Spec: spec, FailFast: true, Repeat: c.Repeat, Start: func(h *trace.Header) { header = *h },
-	})
+	config := sim.Config{Spec: spec, FailFast: true, Repeat: c.Repeat, Start: func(h *trace.Header) { header = *h }}
+	explainer := report.NewExplainer(&replay.File{Verdict: sim.Pass})
+	if c.HTML != "" { // If the seed passes, its page needs no run of its own.
+		config = explainer.Config(config)
+	}
+	res, err := s.Run(seed, config)
 	if err = cmp.Or(err, session.Untestable(&res)); err != nil {
 		s.Close()
 		return nil, outcome{}, err
 	}
-	return s, seedOutcome(s, replay.Recording{Result: res, File: replay.OfSeed(&res)}, header), nil
+	o := seedOutcome(s, replay.Recording{Result: res, File: replay.OfSeed(&res)}, header)
+	if c.HTML != "" && res.Verdict == sim.Pass {
+		o.page = explainer.Run(&res)
+	}
+	return s, o, nil
 }
 
 // show replays o's run and collects the events to display. Although a command may run many simulations, only this
@@ -371,11 +397,16 @@ func (c *runCmd) show(t *tool, s *session.Session, o outcome) (r runReport, agai
 			t.showPrint(line)
 		}
 	}
-	if again, err = file.Replay(s.Showing(onPrint), recorder.Config(config)); err != nil {
+	runner, isCaptured := replay.Runner(s), s.HidesRuns()
+	if isCaptured {
+		runner = s.Showing(onPrint)
+	}
+	if again, err = file.Replay(runner, recorder.Config(config)); err != nil {
 		return runReport{outcome: o}, again, err
 	}
 
 	r = runReport{outcome: o.withRepetition(again), traced: c.Trace, listsIDs: c.Trace || c.Known != nil}
+	r.lostPrints = !isCaptured && s.HidesRuns()
 	r.timeline = recorder.Timeline(&r.Result)
 	if r.timeline.Run.ShrinkNote = o.shrinkNote; o.original != nil {
 		r.timeline.Run.Shrunk = o.original.Length()
@@ -393,9 +424,9 @@ func (c *runCmd) show(t *tool, s *session.Session, o outcome) (r runReport, agai
 // streamTrace replays file and passes every event and debug print to show.
 func streamTrace(s *session.Session, file *replay.File, show func(timeline.Event)) error {
 	onEvent := func(e *trace.Event) { show(timeline.Detail(e)) }
-	runner := s.Showing(func(line trace.LogLine) { onEvent(line.Event()) })
-	if session.Debugged() { // Avoid hitting the same breakpoints and printing the same output twice.
-		runner = s
+	runner := replay.Runner(s)
+	if s.HidesRuns() && !session.Debugged() { // Avoid hitting the same breakpoints and printing the same output twice.
+		runner = s.Showing(func(line trace.LogLine) { onEvent(line.Event()) })
 	}
 	_, err := file.Replay(runner, sim.Config{Event: onEvent}) // The outcome is already known.
 	return err

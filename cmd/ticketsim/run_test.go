@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -66,18 +67,61 @@ func TestOnlyRepeatRunsASeedManyTimes(t *testing.T) {
 	require.Equal(t, statusViolation, s)
 }
 
+// runWithFaultyRuns runs the tool with a client that is faulty in the chosen simulations, which count from 1.
+func runWithFaultyRuns(isFaulty func(run int) bool, args ...string) (s status, output string, runs int) {
+	var out strings.Builder
+	tool := testTool(&out, io.Discard)
+	tool.core = core.New(func(o demux.Options) (demux.Core, error) {
+		if runs++; isFaulty(runs) {
+			return demuxtest.New(wrongToken)(o)
+		}
+		return demuxtest.New(demux.Core.Step)(o)
+	})
+	s = tool.run(args)
+	return s, out.String(), runs
+}
+
+// A long run that passes is repeated without its events, but its repetition still counts.
+func TestReplayFileFailsIfEitherRunFails(t *testing.T) {
+	for _, ops := range []string{"--ops=4", "--ops=2000"} {
+		file := filepath.Join(t.TempDir(), "a.replay")
+		never := func(int) bool { return false }
+		s, _, _ := runWithFaultyRuns(never, "run", "1", "--scenario=calm", "--clients=1", ops, "--record", file)
+		require.Equal(t, statusPassed, s)
+		s, _, runs := runWithFaultyRuns(never, "run", file)
+		require.Equal(t, statusPassed, s)
+		require.Equal(t, 2, runs)
+
+		for _, odd := range []int{1, 2} {
+			s, _, _ = runWithFaultyRuns(func(run int) bool { return run == odd }, "run", file)
+			require.Equal(t, statusViolation, s, "only run %d fails; %s", odd, ops)
+		}
+	}
+}
+
+// The page of a passing seed comes from its first run, unless a later run changes the verdict.
+func TestPageShowsTheReportedRun(t *testing.T) {
+	page := filepath.Join(t.TempDir(), "page.html")
+	run := func(ops string, isFaulty func(run int) bool) (text string, runs int) {
+		_, _, runs = runWithFaultyRuns(isFaulty, "run", "1", "--scenario=calm", "--clients=1", ops, "--html", page)
+		data, err := os.ReadFile(page)
+		require.NoError(t, err)
+		return string(data), runs
+	}
+
+	const passes = "<title>seed 1: pass"
+	text, runs := run("--ops=2000", func(int) bool { return false })
+	require.Contains(t, text, passes)
+	require.Equal(t, 1, runs)
+	text, _ = run("--ops=4", func(run int) bool { return run > 1 })
+	require.NotContains(t, text, passes)
+}
+
 func TestPlainRunSimulatesTwiceAndCompares(t *testing.T) {
 	run := func(isFaulty func(run int) bool, flags ...string) (output string, runs int) {
-		var out strings.Builder
-		tool := testTool(&out, io.Discard)
-		tool.core = core.New(func(o demux.Options) (demux.Core, error) {
-			if runs++; isFaulty(runs) {
-				return demuxtest.New(wrongToken)(o)
-			}
-			return demuxtest.New(demux.Core.Step)(o)
-		})
-		tool.run(append([]string{"run", "1", "--scenario=calm", "--clients=1"}, flags...))
-		return out.String(), runs
+		args := append([]string{"run", "1", "--scenario=calm", "--clients=1"}, flags...)
+		_, output, runs = runWithFaultyRuns(isFaulty, args...)
+		return output, runs
 	}
 
 	for _, flags := range [][]string{{"--ops=4"}, {"--ops=4", "--trace"}, {"--ops=2000", "--json"}} {

@@ -26,7 +26,8 @@ type outcome struct {
 	Command string   `json:"command"`         // command line that reproduces the run
 
 	loaded     *replay.File // the contents of File
-	header     trace.Header // of a seed's run
+	header     trace.Header // set if there is no timeline
+	page       *report.Run  // of a seed's first run, if it passed and --html is set
 	original   *sim.Result  // the run before shrinking; nil without --shrink
 	shrinkNote string       // why a shorter run may still exist; may be empty
 }
@@ -63,9 +64,11 @@ type runReport struct {
 	outcome
 	timeline *timeline.Timeline // nil if the output needs no events
 	history  *model.History
-	listsIDs bool                                  // whether to print the IDs of the run's other violations
-	traced   bool                                  // whether --trace is set
-	stream   func(show func(timeline.Event)) error // replays a trace too long to keep in memory; may be nil
+
+	lostPrints bool                                  // the run was the session's first to print, so its prints were not captured
+	listsIDs   bool                                  // whether to print the IDs of the run's other violations
+	traced     bool                                  // whether --trace is set
+	stream     func(show func(timeline.Event)) error // replays a trace too long to keep in memory; may be nil
 }
 
 // replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.
@@ -114,7 +117,7 @@ func (r *runReport) record(s *session.Session, name string, replace bool) (comma
 	file.Build = r.Build
 	if file.Comment == "" && r.Result.Verdict != sim.Pass {
 		file.Comment = report.RunText(r.timeline)
-	} else if file.Comment == "" && !r.timeline.IsLong {
+	} else if file.Comment == "" && r.timeline != nil && !r.timeline.IsLong {
 		file.Comment = r.timeline.Text()
 	}
 	if err := file.Save(name); err != nil {
