@@ -5,6 +5,7 @@ import (
 
 	"ticketing/client/wire"
 	"ticketing/model/trace"
+	"ticketing/sim/engine/state"
 )
 
 // Effects counts the disruptions observed in traces, regardless of which fault caused them. Only acquires and releases
@@ -36,7 +37,7 @@ type EffectCounter struct {
 	leader     int16                       // most recent leader, or trace.None if there has been none
 	unanswered [trace.MaxClients][]request // pending requests on open connections, oldest first
 	unread     int                         // number of requests written but not yet read by a node
-	results    []result                    // results decided by the leader but not yet read by a client
+	results    map[result]int              // how often the leader decided each result that no client has read
 }
 
 // A request is a frame awaiting a reply.
@@ -54,9 +55,14 @@ type subject struct {
 	number  uint64 // the owner of an acquire, or the token of a release
 }
 
+// A result is a reply's type and subject. It has no padding, which would make it slow to hash.
 type result struct {
-	op      wire.Op
-	subject subject
+	op, key int32
+	number  uint64
+}
+
+func resultOf(op wire.Op, e *trace.Event) result {
+	return result{op: int32(op), key: int32(e.Key), number: subjectOf(op, e).number}
 }
 
 // subjectOf extracts the subject from e, which describes a frame of type op.
@@ -74,7 +80,7 @@ func (c *EffectCounter) Start(*trace.Header) {
 	c.Effects = Effects{}
 	c.leader = trace.None
 	c.unread = 0
-	c.results = c.results[:0]
+	c.results = state.Clear(c.results)
 	for i := range c.unanswered {
 		c.unanswered[i] = c.unanswered[i][:0]
 	}
@@ -117,7 +123,11 @@ func (c *EffectCounter) Observe(e *trace.Event) {
 		c.leader = e.Node
 	case trace.RunEnded:
 		// c.unread can be negative if the fragments written by a broken client happen to form a complete request.
-		c.Lost = uint64(max(0, c.unread) + len(c.results))
+		c.Lost = uint64(max(0, c.unread))
+		//lint:sorted the order does not affect a sum
+		for _, n := range c.results {
+			c.Lost += uint64(n)
+		}
 	}
 }
 
@@ -136,21 +146,19 @@ func (c *EffectCounter) observeRequest(e *trace.Event) {
 }
 
 func (c *EffectCounter) observeReply(e *trace.Event) {
-	read := result{op: e.Frame, subject: subjectOf(e.Frame, e)}
-	for i := len(c.results) - 1; i >= 0; i-- { // Search backward, because lost results pile up at the front.
-		if c.results[i] == read {
-			c.results = slices.Delete(c.results, i, i+1)
-			break
-		}
+	if read := resultOf(e.Frame, e); c.results[read] > 1 {
+		c.results[read]--
+	} else {
+		delete(c.results, read)
 	}
 
 	// On wire 0.3, frames such as redirects carry no key, so they never match a request.
-	overtakes := false
+	subject, overtakes := subjectOf(e.Frame, e), false
 	for i, r := range c.unanswered[e.Client] {
 		if r.conn != e.Conn {
 			continue
 		}
-		if r.id != e.ID || r.id == 0 && r.subject != read.subject {
+		if r.id != e.ID || r.id == 0 && r.subject != subject {
 			overtakes = true
 			continue
 		}
@@ -164,7 +172,7 @@ func (c *EffectCounter) observeReply(e *trace.Event) {
 }
 
 func (c *EffectCounter) decided(op wire.Op, e *trace.Event) {
-	c.results = append(c.results, result{op: op, subject: subjectOf(op, e)})
+	c.results[resultOf(op, e)]++
 }
 
 // forget drops the client's pending requests that match gone, because they can no longer be answered.
