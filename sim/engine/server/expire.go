@@ -27,12 +27,24 @@ func (s *Server) timers(yield func(timer) bool) {
 	}
 }
 
+// firstEnd returns the earliest expiry among l's lease and waits, on the leader's clock, or clock.Never.
+func (l *Lock) firstEnd() clock.Time {
+	first := clock.Never
+	if l.Held {
+		first = l.Ends
+	}
+	for i := range l.Queue {
+		first = min(first, l.Queue[i].Ends)
+	}
+	return first
+}
+
 // Deadline returns the global time at which the next lease or wait expires, or clock.Never. Nothing expires while there
 // is no leader.
 func (s *Server) Deadline() clock.Time {
 	first := clock.Never
-	for t := range s.timers {
-		first = min(first, t.ends)
+	for i := range s.Locks {
+		first = min(first, s.Locks[i].firstEnd())
 	}
 	if s.Leader < 0 || first == clock.Never {
 		return clock.Never
@@ -86,14 +98,7 @@ func (s *Server) ExpireAll(now clock.Time) { s.expireKeys(now, 0, int32(len(s.Lo
 // clock, or clock.Never.
 func (s *Server) ExpireKey(now clock.Time, key int32) clock.Time {
 	s.expireKeys(now, key, key+1)
-	l, next := &s.Locks[key], clock.Never
-	if l.Held {
-		next = l.Ends
-	}
-	for i := range l.Queue {
-		next = min(next, l.Queue[i].Ends)
-	}
-	return next
+	return s.Locks[key].firstEnd()
 }
 
 func (s *Server) expireKeys(now clock.Time, from, to int32) {
