@@ -67,7 +67,8 @@ func compareByToken(x, y entry) int {
 // keys yields each key that has operations, along with one entry per operation, in token order.
 func (s *search) keys() iter.Seq2[int32, []entry] {
 	return func(yield func(int32, []entry) bool) {
-		s.entries = slices.Grow(s.entries[:0], len(s.h.Ops))
+		// Leave room for the implied releases. Growing later would briefly double a long history's largest buffer.
+		s.entries = slices.Grow(s.entries[:0], len(s.h.Ops)+len(s.h.Ops)/8)
 		for op, outcome := range s.h.Outcomes() {
 			e := entry{op: op, outcome: outcome}
 			e.scheduled, e.deadline = e.window()
