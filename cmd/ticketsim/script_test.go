@@ -20,6 +20,7 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/tool/session"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/simtest/seedtest"
 )
@@ -62,6 +63,9 @@ func scripted(newCore func() *adapter.Adapter) func() {
 			progressDelay = 50 * time.Millisecond
 		}
 		signalTimeout = time.Hour // A slow machine must not cut the shutdown short.
+		if grace, err := time.ParseDuration(os.Getenv("GRACE")); err == nil {
+			session.Grace = grace
+		}
 		a := *newCore()
 		a.ShrinkSteps, _ = strconv.Atoi(cmp.Or(os.Getenv("SHRINK_STEPS"), "5000"))
 		os.Exit(int(newTool(&a).run(os.Args[1:])))

@@ -92,7 +92,7 @@ func TestInterruptedSweepAbandonsItsRuns(t *testing.T) {
 // The signal arrives while the worker process runs the rest of its batch, or while a new one looks for the crash.
 func TestFailureInAWorkerOutlivesItsBatch(t *testing.T) {
 	for _, how := range []string{"panic", "exit"} {
-		s := startSweep(t, "CRASH="+how+"-then-stall STEP_CPU=1h exec ticketcrash sweep --out out", "starting")
+		s := startSweep(t, "CRASH="+how+"-then-stall STEP_CPU=1h GRACE=1h exec ticketcrash sweep --out out", "starting")
 		awaitFile(filepath.Join(s.Dir, "stalled"))
 		require.NoError(t, s.Process.Signal(syscall.SIGTERM))
 		require.NoError(t, os.WriteFile(filepath.Join(s.Dir, "resumed"), nil, 0o666))

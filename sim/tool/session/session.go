@@ -78,18 +78,18 @@ func Interruptible(ctx context.Context, a *adapter.Adapter) *adapter.Adapter {
 	return &interruptible
 }
 
-// grace is how long the runs of a [Lingering] adapter may go on. Almost every run ends far sooner, and whoever sent a
-// signal waits longer before killing the process.
-const grace = 3 * time.Second
+// Grace is how long the runs of a [Lingering] adapter may go on. Almost every run ends far sooner, and whoever sent a
+// signal waits longer before killing the process. It is a variable so that a test need not race against it.
+var Grace = 3 * time.Second
 
-// Lingering returns a copy of an [Interruptible] adapter, whose runs are abandoned only three seconds after the
+// Lingering returns a copy of an [Interruptible] adapter, whose runs are abandoned only [Grace] after the
 // interruption. Use it for the runs that save what was found before. Any other adapter is returned unchanged.
 func Lingering(a *adapter.Adapter) *adapter.Adapter {
 	if a == nil || a.Interrupt == nil {
 		return a
 	}
 	ctx, abandon := context.WithCancel(context.WithoutCancel(a.Interrupt))
-	context.AfterFunc(a.Interrupt, func() { time.AfterFunc(grace, abandon) })
+	context.AfterFunc(a.Interrupt, func() { time.AfterFunc(Grace, abandon) })
 	return Interruptible(ctx, a)
 }
 
