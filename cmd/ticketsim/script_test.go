@@ -20,9 +20,9 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/tool/session"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/simtest/seedtest"
+	"ticketing/sim/tool/session"
 )
 
 // TestMain provides three programs to the scripts: ticketsim itself; ticketbad, whose client core reports a wrong
