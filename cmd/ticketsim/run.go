@@ -168,7 +168,7 @@ func (c *runCmd) examine(t *tool, s *session.Session, o outcome) (r runReport, e
 	if r.timeline == nil && c.mustShow(s, &r.outcome) {
 		r, _, err = c.show(t, s, r.outcome)
 	}
-	if r.lostPrints {
+	if r.lostPrints { // The session now knows that the client prints.
 		r, _, err = c.show(t, s, r.outcome)
 	}
 	return r, err
@@ -230,15 +230,6 @@ func (c *runCmd) shrinkFlag() string {
 		return fmt.Sprint(" --shrink-effort ", c.ShrinkEffort)
 	}
 	return " --shrink"
-}
-
-// mustShow reports whether the output needs the events or the debug prints of o's run.
-func (c *runCmd) mustShow(s *session.Session, o *outcome) bool {
-	isRequested := c.Trace || c.Stacks || c.JSON || c.History != ""
-	// A new replay file quotes the events of a short run, and a short run of a replay file is explained if only its
-	// repetition fails.
-	isCheap := (c.Record != "" || o.File != "") && o.Result.Steps <= timeline.StepsMax
-	return isRequested || isCheap || o.Result.Verdict != sim.Pass || s.HidesRuns()
 }
 
 // writeHistory implements --history.
@@ -375,64 +366,4 @@ func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known) (*session.Se
 		o.page = explainer.Run(&res)
 	}
 	return s, o, nil
-}
-
-// show replays o's run and collects the events to display. Although a command may run many simulations, only this
-// replay shows debug output and stops at breakpoints. It also returns the replay, which can differ from o's run if the
-// client is nondeterministic.
-func (c *runCmd) show(t *tool, s *session.Session, o outcome) (r runReport, again replay.Recording, err error) {
-	file := o.Replayed.File
-	// Honor --repeat, because a print or breakpoint may be in code that only repetitions reach, such as CopyFrom.
-	config := sim.Config{Repeat: c.Repeat && s.HidesRuns()}
-	if file.Seeded && c.History == "" && file.Verdict == sim.Pass { // A failure may depend on any earlier event.
-		config.EventsFrom = max(0, o.Result.Steps-timeline.StepsMax)
-	}
-
-	recorder := timeline.NewRecorder(file)
-	onPrint := func(line trace.LogLine) {
-		// The trace covers only the first run. A lower step number means that a repetition has started.
-		if c.Trace && line.Step >= recorder.Step() {
-			recorder.Log(line)
-		} else {
-			t.showPrint(line)
-		}
-	}
-	runner, isCaptured := replay.Runner(s), s.HidesRuns()
-	if isCaptured {
-		runner = s.Showing(onPrint)
-	}
-	if again, err = file.Replay(runner, recorder.Config(config)); err != nil {
-		return runReport{outcome: o}, again, err
-	}
-
-	r = runReport{outcome: o.withRepetition(again), traced: c.Trace, listsIDs: c.Trace || c.Known != nil}
-	r.lostPrints = !isCaptured && s.HidesRuns()
-	r.timeline = recorder.Timeline(&r.Result)
-	if r.timeline.Run.ShrinkNote = o.shrinkNote; o.original != nil {
-		r.timeline.Run.Shrunk = o.original.Length()
-	}
-	r.history = recorder.History()
-	if c.Stacks {
-		r.timeline.Stacks, err = stacksAt(s, file, &r.Result)
-	}
-	if c.Trace && (r.timeline.Run.Excerpt != nil || r.timeline.Run.LogDropped > 0) {
-		r.stream = func(show func(timeline.Event)) error { return streamTrace(s, file, show) }
-	}
-	return r, again, err
-}
-
-// streamTrace replays file and passes every event and debug print to show.
-func streamTrace(s *session.Session, file *replay.File, show func(timeline.Event)) error {
-	onEvent := func(e *trace.Event) { show(timeline.Detail(e)) }
-	runner := replay.Runner(s)
-	if s.HidesRuns() && !session.Debugged() { // Avoid hitting the same breakpoints and printing the same output twice.
-		runner = s.Showing(func(line trace.LogLine) { onEvent(line.Event()) })
-	}
-	_, err := file.Replay(runner, sim.Config{Event: onEvent}) // The outcome is already known.
-	return err
-}
-
-// showPrint writes a line of a run's debug output to stderr, prefixed with its step number.
-func (t *tool) showPrint(line trace.LogLine) {
-	fmt.Fprintf(t.stderr, "step %d: %s\n", line.Step, line.Text)
 }

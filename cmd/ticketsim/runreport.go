@@ -65,7 +65,7 @@ type runReport struct {
 	timeline *timeline.Timeline // nil if the output needs no events
 	history  *model.History
 
-	lostPrints bool                                  // the run was the session's first to print, so its prints were not captured
+	lostPrints bool                                  // the client first printed in this run, too late to capture
 	listsIDs   bool                                  // whether to print the IDs of the run's other violations
 	traced     bool                                  // whether --trace is set
 	stream     func(show func(timeline.Event)) error // replays a trace too long to keep in memory; may be nil
