@@ -233,6 +233,5 @@ func ValidKey(key []byte) bool {
 	if len(key) == 0 || len(key) > MaxKey {
 		return false
 	}
-	// bytes.ContainsAny would take several times as long.
-	return !slices.ContainsFunc(key, func(b byte) bool { return b == ' ' || b == '\r' || b == '\n' }) && utf8.Valid(key)
+	return !bytes.ContainsAny(key, " \r\n") && utf8.Valid(key)
 }
