@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"math/bits"
 
-	"golang.org/x/exp/constraints"
-
 	"ticketing/model/trace"
 )
 
@@ -50,7 +48,11 @@ func (n *eventNumbers) copyFields(e *trace.Event, word, data, reason *int) {
 		&e.Assumed, &e.Partial, &e.Failed, &e.ToNode)
 }
 
-func copyNumbers[T constraints.Integer](n *eventNumbers, fields ...*T) {
+type integer interface {
+	~int | ~int16 | ~int32 | ~int64 | ~uint8 | ~uint16 | ~uint32 | ~uint64
+}
+
+func copyNumbers[T integer](n *eventNumbers, fields ...*T) {
 	for _, field := range fields {
 		if n.store {
 			*field = T(n.values[n.next])
