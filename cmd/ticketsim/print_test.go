@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,6 +24,8 @@ var (
 
 	// early has kept os.Stdout from before main began.
 	early = log.New(os.Stdout, "", 0)
+
+	latestStep atomic.Int64 // the time of the core's latest step
 )
 
 // printingStep prints what $PRINT says, and is then crashingStep.
@@ -37,8 +40,8 @@ func printingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 		fmt.Println("fatal error: only a print")
 		debug.PrintStack()
 		fmt.Print("last words")
-	case printKind == "later-runs" && in.Kind == demux.InputAcquire && stepsTaken.Add(1) > 1:
-		fmt.Println("not the first acquire")
+	case printKind == "second-run" && now < demux.Time(latestStep.Swap(int64(now))) && stepsTaken.Add(1) == 1:
+		fmt.Println("the second run begins") // A single client's clock goes back only between runs.
 	case printKind == "much":
 		fmt.Println(strings.Repeat("x", 10_000))
 	case printKind == "endless":

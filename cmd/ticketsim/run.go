@@ -168,9 +168,6 @@ func (c *runCmd) examine(t *tool, s *session.Session, o outcome) (r runReport, e
 	if r.timeline == nil && c.mustShow(s, &r.outcome) {
 		r, _, err = c.show(t, s, r.outcome)
 	}
-	if r.lostPrints { // The session now knows that the client prints.
-		r, _, err = c.show(t, s, r.outcome)
-	}
 	return r, err
 }
 
@@ -180,7 +177,10 @@ func replayAgain(s *session.Session, o outcome) (outcome, error) {
 	if err != nil {
 		return o, err
 	}
-	return o.withRepetition(again), nil
+	if s.HidesRuns() { // The client first printed in this run, so it must be shown after all.
+		err = rewind(s, o.Replayed.File)
+	}
+	return o.withRepetition(again), err
 }
 
 // runAgain simulates o's seed a second time, and compares the two runs. The first run told us how long the run is and

@@ -64,11 +64,9 @@ type runReport struct {
 	outcome
 	timeline *timeline.Timeline // nil if the output needs no events
 	history  *model.History
-
-	lostPrints bool                                  // the client first printed in this run, too late to capture
-	listsIDs   bool                                  // whether to print the IDs of the run's other violations
-	traced     bool                                  // whether --trace is set
-	stream     func(show func(timeline.Event)) error // replays a trace too long to keep in memory; may be nil
+	listsIDs bool                                  // whether to print the IDs of the run's other violations
+	traced   bool                                  // whether --trace is set
+	stream   func(show func(timeline.Event)) error // replays a trace too long to keep in memory; may be nil
 }
 
 // replayError converts the outcome of a replay to an error with an exit status. It returns nil for a pass.

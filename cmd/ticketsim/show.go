@@ -46,9 +46,20 @@ func (c *runCmd) show(t *tool, s *session.Session, o outcome) (r runReport, agai
 	if again, err = file.Replay(runner, recorder.Config(config)); err != nil {
 		return runReport{outcome: o}, again, err
 	}
+	if !isCaptured && s.HidesRuns() { // The client first printed in this run, too late to capture.
+		var retry replay.Recording
+		if err = rewind(s, file); err == nil {
+			r, retry, err = c.show(t, s, o)
+		}
+		if err != nil {
+			return runReport{outcome: o.withRepetition(again)}, again, err
+		}
+		if retry.Result.SameRun(&again.Result) { // A different run must not hide this one's result.
+			return r, retry, nil
+		}
+	}
 
 	r = runReport{outcome: o.withRepetition(again), traced: c.Trace, listsIDs: c.Trace || c.Known != nil}
-	r.lostPrints = !isCaptured && s.HidesRuns()
 	r.timeline = recorder.Timeline(&r.Result)
 	if r.timeline.Run.ShrinkNote = o.shrinkNote; o.original != nil {
 		r.timeline.Run.Shrunk = o.original.Length()
@@ -61,6 +72,15 @@ func (c *runCmd) show(t *tool, s *session.Session, o outcome) (r runReport, agai
 		r.stream = func(show func(timeline.Event)) error { return streamTrace(s, file, show) }
 	}
 	return r, again, err
+}
+
+// rewind runs file once in a new worker process, so that a client with global state will repeat its second run.
+func rewind(s *session.Session, file *replay.File) error {
+	if err := s.Close(); err != nil {
+		return err
+	}
+	_, err := file.Replay(s, sim.Config{})
+	return err
 }
 
 // streamTrace replays file and passes every event and debug print to show.
