@@ -228,7 +228,7 @@ func TestCheckoutStaysUntouched(t *testing.T) {
 func TestWorkspaceAroundTheCheckout(t *testing.T) {
 	repo := newCopy(t)
 	parent := filepath.Dir(repo)
-	require.NoError(t, os.WriteFile(filepath.Join(parent, "go.work"), []byte("go 1.26.0\n"), 0o666))
+	require.NoError(t, os.WriteFile(filepath.Join(parent, "go.work"), []byte("go 1.27.0\n"), 0o666))
 	requireStatus(t, 0, nightly(repo, "1s", "sweep"), "GOWORK=")
 	require.Contains(t, requireStatus(t, 2, nightly(repo, "1s", "sweep"), "GOWORK=", "CLIENT=./sim/example"),
 		"ticketsim: --client ./sim/example: ")

@@ -26,6 +26,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: .ci/run ${{ matrix.steps }}

@@ -25,7 +25,7 @@ jobs:
         steps: # every .ci/selftest step except jobs and report
           - long guides module night pages scenarios
           - example policy oracle fingerprints fuzz platforms debugger
-          - renumbered current_go
+          - renumbered
           - mutants
           - mutants_alone mutants_explore mutants_generic
           - interop scorecard driver_determinism driver_mutants
@@ -36,7 +36,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: |
           "$CONDA/bin/conda" create -q -y -p "$RUNNER_TEMP/mamba" --override-channels -c conda-forge micromamba=2.9.0
@@ -62,7 +62,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - uses: actions/download-artifact@37930b1c2abaa49bbe596cd826c3c89aef350131 # v7.0.0
         with:

@@ -87,9 +87,9 @@ func TestLeaderCheckReplies(t *testing.T) {
 // The digest is not sent if the first read closes the connection (rule handshake).
 func TestBadFirstRead(t *testing.T) {
 	for frames, reason := range map[string]string{
-		"keep-alive":                              "fatal",
-		"challenge":                               "fatal",
-		"challenge " + filler(wire.MaxFrame):      "fatal",
+		"keep-alive":                         "fatal",
+		"challenge":                          "fatal",
+		"challenge " + filler(wire.MaxFrame): "fatal",
 		"challenge nonce; not-found leader check": "unmatched",
 		"challenge nonce; moved n2:1":             "moved",
 	} {

@@ -66,7 +66,7 @@ type Adapter struct {
 	Interrupt context.Context
 	// Build is a hash of the client's code, or 0 if the client is compiled into the simulator.
 	Build uint64
-	// GoVersion is the Go release that compiled a guest, such as "go1.26.1". It is empty for other clients.
+	// GoVersion is the Go release that compiled a guest, such as "go1.27.1". It is empty for other clients.
 	GoVersion string
 	// Cost is the approximate cost of simulating this client, relative to this module's core; 0 means 1. Expensive
 	// clients get smaller batches and search budgets. Cost is declared rather than measured so that results are the

@@ -30,7 +30,7 @@ type Code struct {
 	GoVersion string   `json:"go,omitempty"`     // the Go release that compiled a guest
 }
 
-// Version returns a phrase such as "build 0123456789abcdef, commit 0123456789, go1.26.1", omitting unknown facts.
+// Version returns a phrase such as "build 0123456789abcdef, commit 0123456789, go1.27.1", omitting unknown facts.
 func (c Code) Version() string {
 	text := fmt.Sprint("build ", c.Build)
 	if c.Commit != "" {
