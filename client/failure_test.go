@@ -56,7 +56,7 @@ func TestDeadlineDecidesTimeout(t *testing.T) {
 }
 
 func TestLostReleaseIsNotATimeout(t *testing.T) {
-	r := result{Effect: demux.Effect{Outcome: demux.Indeterminate}, failure: &failures[demux.ReasonLost]}
+	r := result{Outcome: demux.Indeterminate, failure: &failures[demux.ReasonLost]}
 	require.NotErrorIs(t, new(Client).newError(context.Background(), "release", "k", &r), context.DeadlineExceeded)
 }
 

@@ -140,7 +140,7 @@ func TestSearchStopsAtFailure(t *testing.T) {
 	faulty := sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
 	o := &observer{runner: faulty}
 	unreachable := goal{shows: func(*run) bool { return false }}
-	found := o.search(&replay.File{Spec: sim.Spec{Scenario: "calm"}}, unreachable, nearbyRuns)
+	found := o.search(&replay.File{Scenario: "calm"}, unreachable, nearbyRuns)
 	require.NotNil(t, found)
 
 	again, err := found.Replay(faulty, sim.Config{})
@@ -177,7 +177,7 @@ func TestRegressionFailsUntilItsBugIsFixed(t *testing.T) {
 	var file *replay.File
 	seedtest.Find(t, 1000, "exposes the bug", func(seed uint64) bool {
 		var err error
-		file, _, err = replay.Record(sim.NewRunner(faulty), seed, sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: 32}})
+		file, _, err = replay.Record(sim.NewRunner(faulty), seed, sim.Config{Scenario: "calm", Ops: 32})
 		require.NoError(t, err)
 		return file.Fails()
 	})

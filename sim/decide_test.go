@@ -112,7 +112,7 @@ func TestMostSevereFailureDecides(t *testing.T) {
 		for id := range strings.FieldsSeq(c.failures) {
 			failures = append(failures, &trace.Failure{Property: id})
 		}
-		res := Result{Spec: Spec{Scenario: "token-from-backup"}}
+		res := Result{Scenario: "token-from-backup"}
 		res.decide(failures, "leak")
 		assert.Equal(t, c.want, res.ID(), c.failures)
 		assert.Equal(t, c.fails, res.Fails(), c.failures)
@@ -132,7 +132,7 @@ func TestSelectedRuleFailsUnderAnotherName(t *testing.T) {
 	var res Result
 	seedtest.Find(t, 1000, "fails with ends-sent", func(seed uint64) bool {
 		var err error
-		res, err = r.Run(seed, Config{Spec: Spec{Ops: 40, Checks: checksOf(t, "not-sent")}, FailFast: true})
+		res, err = r.Run(seed, Config{Ops: 40, Checks: checksOf(t, "not-sent"), FailFast: true})
 		require.NoError(t, err)
 		return res.Property == "ends-sent"
 	})

@@ -121,7 +121,7 @@ func TestEffectsAgreeWithTheEvents(t *testing.T) {
 		seedtest.Find(t, 1000, "completes the set of effects", func(seed uint64) bool {
 			var events []*trace.Event
 			res, err := r.Run(seed, sim.Config{
-				Spec:  sim.Spec{Ops: 40},
+				Ops:   40,
 				Event: func(e *trace.Event) { events = append(events, new(e.Clone())) },
 			})
 			require.NoError(t, err)
@@ -138,7 +138,7 @@ func effectsOf(t *testing.T, callers int, faults string) (total summary.Summary)
 	r := sim.NewRunner(nil)
 	for seed := range uint64(30) {
 		res, err := r.Run(seed, sim.Config{
-			Spec: sim.Spec{Scenario: "calm", Callers: callers, Ops: 40, Faults: faults + ",others=0"},
+			Scenario: "calm", Callers: callers, Ops: 40, Faults: faults + ",others=0",
 		})
 		require.NoError(t, err)
 		total.Add(&res.Summary)

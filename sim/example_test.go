@@ -10,11 +10,11 @@ import (
 )
 
 func Example() {
-	first, err := sim.Run(7, sim.Config{Spec: sim.Spec{Scenario: "leader-storm"}})
+	first, err := sim.Run(7, sim.Config{Scenario: "leader-storm"})
 	if err != nil {
 		log.Fatal(err)
 	}
-	second, _ := sim.Run(7, sim.Config{Spec: sim.Spec{Scenario: "leader-storm"}})
+	second, _ := sim.Run(7, sim.Config{Scenario: "leader-storm"})
 
 	fmt.Println("verdict:", first.Verdict)
 	fmt.Println("same trace:", first.Hash == second.Hash)
@@ -27,7 +27,7 @@ func Example() {
 func ExampleRunner() {
 	runner := sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
 	for seed := range uint64(100) {
-		res, _ := runner.Run(seed, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
+		res, _ := runner.Run(seed, sim.Config{Scenario: "calm"})
 		if f := res.Failure; f != nil {
 			fmt.Printf("%s: the outcome %v contradicts a %v event\n", f.Property, f.Event.Outcome, f.Related)
 			break

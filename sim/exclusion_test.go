@@ -145,7 +145,7 @@ func watchHolders(t *testing.T, r *Runner, seed uint64) (res Result, twoHolders 
 	var watch holderWatch
 	forged := false
 	res, err := r.Run(seed, Config{
-		Spec:  Spec{Checks: spec.CheckLinearizability, Ops: 40},
+		Checks: spec.CheckLinearizability, Ops: 40,
 		Start: watch.start,
 		Event: func(e *trace.Event) {
 			forged = forged || e.Kind == trace.ReplyForged

@@ -138,7 +138,7 @@ func TestOmittedDetailsAreFound(t *testing.T) {
 
 		var evidence []string
 		seedtest.Find(t, 100, "reports a result "+want, func(seed uint64) bool {
-			res, err := r.Run(seed, Config{Spec: Spec{Scenario: "capacity", Ops: 40}})
+			res, err := r.Run(seed, Config{Scenario: "capacity", Ops: 40})
 			require.NoError(t, err)
 			evidence = res.Evidence
 			return evidence != nil

@@ -44,7 +44,7 @@ func TestHistoryAloneDetectsFalseClaims(t *testing.T) {
 func TestHistoryFileKeepsVerdict(t *testing.T) {
 	r := NewRunner(nil)
 	for seed := range long.N[uint64](30, 1000) {
-		_, err := r.Run(seed, Config{Spec: Spec{Ops: long.N(40, 0)}})
+		_, err := r.Run(seed, Config{Ops: long.N(40, 0)})
 		require.NoError(t, err)
 		var file bytes.Buffer
 		require.NoError(t, history.WriteText(&file, r.history.History()))

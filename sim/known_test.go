@@ -20,12 +20,12 @@ func TestKnownHidesNothingElse(t *testing.T) {
 	r := NewRunner(core.New(newDeaf))
 	sameRule := 0
 	seedtest.Find(t, 1000, "breaks one rule in two ways", func(seed uint64) bool {
-		all, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Ops: 40}})
+		all, err := r.Run(seed, Config{Scenario: "calm", Ops: 40})
 		require.NoError(t, err)
 		broken := map[string]bool{}
 		for i, id := range all.Violations {
 			known := spec.KnownOf(all.Violations[:i]...)
-			res, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Ops: 40}, Known: known, FailFast: true})
+			res, err := r.Run(seed, Config{Scenario: "calm", Ops: 40, Known: known, FailFast: true})
 			require.NoError(t, err)
 			require.Equal(t, Violation, res.Verdict)
 			require.Equal(t, id, res.ID(), "seed %d", seed)
@@ -36,7 +36,7 @@ func TestKnownHidesNothingElse(t *testing.T) {
 		}
 
 		known := spec.KnownOf(all.Violations...)
-		res, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Ops: 40}, Known: known})
+		res, err := r.Run(seed, Config{Scenario: "calm", Ops: 40, Known: known})
 		require.NoError(t, err)
 		require.Equal(t, Pass, res.Verdict)
 		require.Equal(t, all.Hash, res.Hash)
@@ -46,7 +46,7 @@ func TestKnownHidesNothingElse(t *testing.T) {
 
 func TestKnownLiveness(t *testing.T) {
 	r := NewRunner(core.New(func(demux.Options) (demux.Core, error) { return &restless{}, nil }))
-	c := Config{Spec: Spec{Scenario: "calm", Checks: spec.CheckLinearizability}, Known: property.Quiescence}
+	c := Config{Scenario: "calm", Checks: spec.CheckLinearizability, Known: property.Quiescence}
 	res, err := r.Run(1, c)
 	require.NoError(t, err)
 	require.Equal(t, Pass, res.Verdict)
@@ -54,14 +54,14 @@ func TestKnownLiveness(t *testing.T) {
 }
 
 func TestKnownEntryDoesNotMatchLongerIDs(t *testing.T) {
-	c := Config{Spec: Spec{Scenario: "calm"}, Known: property.Quiescence}
+	c := Config{Scenario: "calm", Known: property.Quiescence}
 	res, err := fragileRunner("quiescence", new(true)).Run(1, c)
 	require.NoError(t, err)
 	require.Equal(t, "quiescence:busy-loop", res.ID())
 }
 
 func TestKnownFindingHidesNoOther(t *testing.T) {
-	c := Config{Spec: Spec{Scenario: "calm"}, Known: "leak:sockets"}
+	c := Config{Scenario: "calm", Known: "leak:sockets"}
 	res, err := fragileRunner("leak", new(true)).Run(1, c)
 	require.NoError(t, err)
 	require.Equal(t, "leak:goroutines", res.ID())
@@ -81,7 +81,7 @@ func TestKnownHistoryViolationHidesNoOther(t *testing.T) {
 		return effects
 	})))
 
-	c := Config{Spec: Spec{Scenario: "half-open", Ops: 64, Checks: spec.CheckLinearizability}, Known: checker.TimedOutWhileFree}
+	c := Config{Scenario: "half-open", Ops: 64, Checks: spec.CheckLinearizability, Known: checker.TimedOutWhileFree}
 	seedtest.Find(t, 10_000, "has another violation after the known one", func(seed uint64) bool {
 		res, err := r.Run(seed, c)
 		require.NoError(t, err)
@@ -97,7 +97,7 @@ func TestKnownHistoryViolationHidesNoOther(t *testing.T) {
 
 func TestKnownViolationKeepsTheSelfTestAndCopying(t *testing.T) {
 	r := NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
-	c := Config{Spec: Spec{Scenario: "calm", Ops: 64}, Known: "register-first,values"}
+	c := Config{Scenario: "calm", Ops: 64, Known: "register-first,values"}
 	var steps int64
 	seed := seedtest.Find(t, 1000, "has the known violation", func(seed uint64) bool {
 		res, err := r.Run(seed, c)

@@ -30,7 +30,7 @@ func TestResultHasTheLogBeforeTheViolation(t *testing.T) {
 	a, lines := *silent, 0
 	a.New = func() adapter.Client { return talker{silent.New(), &lines} }
 	runner := sim.NewRunner(&a)
-	config := sim.Config{Spec: sim.Spec{Scenario: "calm", Clients: 3, Ops: 64}}
+	config := sim.Config{Scenario: "calm", Clients: 3, Ops: 64}
 
 	var res sim.Result
 	seedtest.Find(t, 1000, "fails after a client has logged more than 10 lines", func(seed uint64) bool {

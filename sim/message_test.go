@@ -117,7 +117,7 @@ func TestTitleOfPanic(t *testing.T) {
 		core, err := demux.New(o)
 		return &faulty{Core: core, property: adapter.PropertyPanic}, err
 	}))
-	res, err := r.Run(1, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
+	res, err := r.Run(1, sim.Config{Scenario: "calm"})
 	require.NoError(t, err)
 	require.Regexp(t, `^The client panicked in \S+/demux\.\(\*Machine\)\.\w+: demux: .+\.$`, res.Title())
 }

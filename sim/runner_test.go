@@ -69,7 +69,7 @@ func TestOnlySandboxedClientsServeSeveralRuns(t *testing.T) {
 		}
 		r := NewRunner(&a)
 		for seed := range uint64(3) {
-			_, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Clients: 1, Ops: 2}})
+			_, err := r.Run(seed, Config{Scenario: "calm", Clients: 1, Ops: 2})
 			require.NoError(t, err)
 		}
 		require.Equal(t, want, created, "sandboxed: %v", sandboxed)
@@ -80,7 +80,7 @@ func TestCounters(t *testing.T) {
 	r := NewRunner(nil)
 	none, _ := r.TakeProbes()
 	seedtest.Find(t, 1000, "hits the probe pacing/waits", func(seed uint64) bool {
-		_, err := r.Run(seed, Config{Spec: Spec{Scenario: "calm", Ops: 32}})
+		_, err := r.Run(seed, Config{Scenario: "calm", Ops: 32})
 		require.NoError(t, err)
 		hits, _ := r.TakeProbes()
 		return hits["pacing/waits"] > 0
@@ -119,7 +119,7 @@ func (r *restless) AppendState(demux.Time, []byte) []byte { return nil }
 
 func TestClusterMustBecomeQuiescent(t *testing.T) {
 	r := NewRunner(core.New(func(demux.Options) (demux.Core, error) { return &restless{}, nil }))
-	res, err := r.Run(1, Config{Spec: Spec{Scenario: "calm", Checks: spec.CheckLinearizability}})
+	res, err := r.Run(1, Config{Scenario: "calm", Checks: spec.CheckLinearizability})
 	require.NoError(t, err)
 	require.Equal(t, Violation, res.Verdict)
 	require.Equal(t, property.Quiescence, res.Property)
@@ -145,7 +145,7 @@ func TestOneBrokenRuleHidesNoOther(t *testing.T) {
 			}
 
 			for _, id := range whole.Summary.Scorecard.With(summary.Broken, rule.Every) {
-				alone, _ := r.Run(seed, Config{Spec: Spec{Ops: s.Ops, Checks: spec.Checks(rule.SetOf(id))}})
+				alone, _ := r.Run(seed, Config{Ops: s.Ops, Checks: spec.Checks(rule.SetOf(id))})
 				require.NotZero(t, alone.Failure.Rules&rule.SetOf(id), "seed %d, %s", seed, id)
 				if alone.Steps == whole.Steps {
 					require.Equal(t, whole.Hash, alone.Hash, "seed %d", seed)

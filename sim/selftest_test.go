@@ -23,7 +23,7 @@ func TestSelfTestGoesOn(t *testing.T) {
 	r := NewRunner(nil)
 	rejected := uint64(0)
 	seedtest.Find(t, 1000, "brings the rejected histories above one in two", func(seed uint64) bool {
-		c := Config{Spec: Spec{Scenario: "held-grant-not-found"}}
+		c := Config{Scenario: "held-grant-not-found"}
 		whole, err := r.Run(seed, c)
 		require.NoError(t, err)
 		require.False(t, whole.Fails())
@@ -46,7 +46,7 @@ func TestSelfTestSurvivesOtherFaults(t *testing.T) {
 			continue
 		}
 		for g := range fault.Groups {
-			c := Config{Spec: Spec{Scenario: s.Name, Faults: g.String()}}
+			c := Config{Scenario: s.Name, Faults: g.String()}
 			for seed := range long.N[uint64](1, 20) {
 				res, err := r.Run(seed, c)
 				require.NoError(t, err)
@@ -82,7 +82,7 @@ func TestClientIsBlamedOnlyBeforeServerFault(t *testing.T) {
 				}
 				return effects
 			})))
-			config := Config{Spec: Spec{Scenario: "denial-by-old-leader", Checks: c.checks}}
+			config := Config{Scenario: "denial-by-old-leader", Checks: c.checks}
 			config.Event = func(e *trace.Event) { broken = broken || e.Fault == fault.DenialByOldLeader }
 
 			excused, stands := 0, 0
@@ -149,7 +149,7 @@ func fragileRunner(bug string, triggered *bool) *Runner {
 func TestServerFaultDoesNotExemptBugsInsideTheClient(t *testing.T) {
 	for _, bug := range []string{"panic", "returns", "quiescence", "leak"} {
 		var triggered bool
-		config := Config{Spec: Spec{Scenario: "held-grant-not-found"}}
+		config := Config{Scenario: "held-grant-not-found"}
 		config.Event = func(e *trace.Event) {
 			triggered = triggered || e.Fault != fault.None && e.Fault.Row().Breaks != ""
 		}

@@ -19,7 +19,7 @@ func TestWire04PassesACorrectClient(t *testing.T) {
 	var read [wire.OpKeySet]int
 	tryLocks := 0
 	oddNonce := false
-	config := sim.Config{Spec: sim.Spec{Ops: long.N(40, 0)}, Event: func(e *trace.Event) {
+	config := sim.Config{Ops: long.N(40, 0), Event: func(e *trace.Event) {
 		if e.Kind == trace.ReplyRead {
 			read[e.Frame]++
 		}
@@ -64,13 +64,13 @@ func TestWire04ReportsBrokenAssumptions(t *testing.T) {
 func requireReport04(t *testing.T, bug, scenario, property string) {
 	r := sim.NewRunner(adapter04(bug))
 	seedtest.Find(t, 10_000, "violates "+property, func(seed uint64) bool {
-		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: scenario, Ops: 40}, FailFast: true})
+		res, err := r.Run(seed, sim.Config{Scenario: scenario, Ops: 40, FailFast: true})
 		require.NoError(t, err)
 		return res.Property == property
 	})
 }
 
 func TestWire04RefusesAnEvenCluster(t *testing.T) {
-	_, err := sim.NewRunner(adapter04("")).Run(1, sim.Config{Spec: sim.Spec{Nodes: 2}})
+	_, err := sim.NewRunner(adapter04("")).Run(1, sim.Config{Nodes: 2})
 	require.ErrorContains(t, err, "1, 3 or 5 nodes")
 }

@@ -40,7 +40,7 @@ func New() *Checker {
 	c := &Checker{}
 	for i := range c.clients {
 		c.clients[i].view = check.View{
-			Client: facts.Client{Config: &c.config, Server: &c.server, Index: int16(i)}, Found: &c.found,
+			Config: &c.config, Server: &c.server, Index: int16(i), Found: &c.found,
 		}
 	}
 	return c

@@ -120,7 +120,7 @@ func TestPolicyRuleIsBrokenUnderAnotherName(t *testing.T) {
 
 func TestScoreClaimsOnlyWhatHappened(t *testing.T) {
 	var want rule.Set
-	for _, id := range strings.Fields("match committed holder terms returns justified-failure justified-close") {
+	for id := range strings.FieldsSeq("match committed holder terms returns justified-failure justified-close") {
 		want |= rule.SetOf(id)
 	}
 	require.Equal(t, want, play(t, "[held]").Score().Exercised)

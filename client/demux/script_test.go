@@ -41,7 +41,7 @@ func (s *script) block(d *datadriven.TestData) string {
 	default:
 		require.Fail(s.t, "a block begins with at <instant> or timer", d.Pos)
 	}
-	for _, line := range strings.Split(d.Input, "\n") {
+	for line := range strings.SplitSeq(d.Input, "\n") {
 		if line != "" {
 			s.line(expand(line))
 		}

@@ -162,7 +162,7 @@ func TestAnsweredOrphanHasNoTimer(t *testing.T) {
 	m, err := New(smallOptions())
 	require.NoError(t, err)
 	m.lane.add(m, "k", 7)
-	require.True(t, m.appendLane(&conn{connScalars: connScalars{gen: 1}}))
+	require.True(t, m.appendLane(&conn{gen: 1}))
 	require.NotEqual(t, Never, m.Deadline())
 
 	require.True(t, m.lane.acknowledge(m, 1, &wire.Message{Op: wire.OpReleased, Key: []byte("k"), Token: 7}))

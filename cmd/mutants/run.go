@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ticketing/cmd/mutants/internal/job"
-	"ticketing/sim"
 	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
@@ -189,7 +188,7 @@ func (p *program) tryTests(ctx context.Context, mutated *program, id int, r *res
 // trySweeps tests a mutant on several seed ranges and records the seed counts and CPU times in r. The mutant counts as
 // killed only if every range contains a failing seed.
 func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *result, o *options) (outcome, error) {
-	j := job.Job{Spec: sim.Spec{Scenario: r.scenario}, Count: o.Seeds}
+	j := job.Job{Scenario: r.scenario, Count: o.Seeds}
 	if err := j.Set("client", r.client); err != nil {
 		return notRun, err
 	}
@@ -237,7 +236,7 @@ func (p *program) tryScope(ctx context.Context, mutated *program, id int, r *res
 	if r.client != spec.Core {
 		return notRun, errors.New("only the core can be model-checked")
 	}
-	j := job.Job{Spec: sim.Spec{Scenario: r.scope}, Explore: true}
+	j := job.Job{Scenario: r.scope, Explore: true}
 	labeled := spec.Checks(r.verifiable())
 	for _, j.Checks = range slices.Compact([]spec.Checks{labeled, cmp.Or(r.checks, labeled)}) {
 		kill, seconds, err := mutated.runWorker(ctx, id, j)

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/cmd/mutants/internal/job"
-	"ticketing/sim"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
 )
@@ -52,7 +51,7 @@ func TestOutcomes(t *testing.T) {
 		"ill-typed":      notRun,
 		"ill-typed-file": notRun,
 	}, outcomes)
-	want := job.Kill{Property: "two", Spec: sim.Spec{Scenario: "calm"}, Seed: 3, Seeds: 4}
+	want := job.Kill{Property: "two", Scenario: "calm", Seed: 3, Seeds: 4}
 	require.Equal(t, want, results["swept"].kill)
 	require.Equal(t, cost{median: 4, max: 4}, results["swept"].seeds)
 	require.Equal(t, "./p TestOne", results["tested"].test)

@@ -134,7 +134,7 @@ func (g *memoryGuard) Read(into []byte) (int, error) {
 }
 
 func unchecked(name string, v checker.Verdict, err error) fileResult {
-	return fileResult{File: name, Result: checker.Result{Verdict: v, Evidence: []string{err.Error()}}}
+	return fileResult{File: name, Verdict: v, Evidence: []string{err.Error()}}
 }
 
 // checkHistory checks h. It downgrades Pass to Unknown if the history contains no checkable grants.

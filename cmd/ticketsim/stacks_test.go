@@ -46,7 +46,7 @@ func TestStacks(t *testing.T) {
 		a := *core.Default
 		a.New = func() adapter.Client { return &dumper{Client: core.Default.New(), crashes: crashes} }
 		s := session.New(&a)
-		file, res, err := replay.Record(s, 1, sim.Config{Spec: sim.Spec{Scenario: "calm", Clients: 1, Callers: 1}})
+		file, res, err := replay.Record(s, 1, sim.Config{Scenario: "calm", Clients: 1, Callers: 1})
 		require.NoError(t, err)
 
 		var out strings.Builder

@@ -49,7 +49,7 @@ func TestSweepStatus(t *testing.T) {
 	} {
 		c.sum.Summary.Checkable = 1
 		c.sum.Summary.Scorecard[rule.Causes].Exercised = 1
-		r := &sweep.Result{Total: sweep.Total{Spec: sim.Spec{Scenario: spec.Mix}, Sum: c.sum}}
+		r := &sweep.Result{Scenario: spec.Mix, Sum: c.sum}
 		got, reason := statusOf(errors.Join(checkSweep(r), context.Cause(c.ctx)))
 		require.Equal(t, c.want, got)
 		require.Equal(t, c.reason, reason)
@@ -57,7 +57,7 @@ func TestSweepStatus(t *testing.T) {
 }
 
 func TestLimitIsNotCalledAFailure(t *testing.T) {
-	r := sweepReport{Total: &sweep.Total{Sum: sweep.Sum{Seeds: 31, Verdicts: map[sim.Verdict]uint64{sim.Unknown: 31}}}}
+	r := sweepReport{Total: &sweep.Total{Seeds: 31, Verdicts: map[sim.Verdict]uint64{sim.Unknown: 31}}}
 	require.Equal(t, "31 unknown", r.verdict())
 	r.Seeds, r.Verdicts[sim.Violation] = 33, 2
 	require.Equal(t, "2 failed, 31 unknown", r.verdict())

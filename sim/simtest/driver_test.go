@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/simtest"
 	"ticketing/sim/tool/session"
@@ -20,11 +19,11 @@ func TestDriver(t *testing.T) {
 	}
 	const start = "echo ready wire=0.3; read new; read acquire; "
 
-	failures, err := simtest.Failures(simtest.Options{Spec: sim.Spec{Driver: start + "exit 3"}, Seeds: 2})
+	failures, err := simtest.Failures(simtest.Options{Driver: start + "exit 3", Seeds: 2})
 	require.NoError(t, err)
 	require.Len(t, failures, 1)
 	require.Equal(t, adapter.PropertyPanic, failures[0].Property)
 
-	_, err = simtest.Failures(simtest.Options{Spec: sim.Spec{Driver: start + "echo ret oops; read more"}, Seeds: 1})
+	_, err = simtest.Failures(simtest.Options{Driver: start + "echo ret oops; read more", Seeds: 1})
 	require.ErrorIs(t, err, session.ErrDriver)
 }

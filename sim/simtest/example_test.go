@@ -6,7 +6,6 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
-	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest"
 )
@@ -25,7 +24,7 @@ func buggyStep(c demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 // This example finds a bug in a modified core. A test would pass the same Options to [simtest.Run].
 func Example() {
 	failures, err := simtest.Failures(simtest.Options{
-		Spec:    sim.Spec{Scenario: "calm", Ops: 32},
+		Scenario: "calm", Ops: 32,
 		Seeds:   50,
 		Adapter: core.New(demuxtest.New(buggyStep)),
 	})

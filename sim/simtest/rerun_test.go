@@ -101,7 +101,7 @@ func TestDeadlineKeepsFindings(t *testing.T) {
 func TestSweepStopsBeforeDeadline(t *testing.T) {
 	if os.Getenv(childEnv) != "" {
 		for range 3 {
-			Run(t, Options{Spec: sim.Spec{Scenario: "first-call"}, Seeds: 1 << 60})
+			Run(t, Options{Scenario: "first-call", Seeds: 1 << 60})
 		}
 		return
 	}

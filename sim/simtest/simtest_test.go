@@ -31,7 +31,7 @@ func TestSeeds(t *testing.T) { Run(t, Options{Seeds: 10}) }
 // Run compiles the guest that the Spec names. ".ci/run sweep" gives the same client many more seeds.
 func TestPlainClient(t *testing.T) {
 	long.Only(t)
-	Run(t, Options{Spec: sim.Spec{Client: "../example"}, Seeds: 10})
+	Run(t, Options{Client: "../example", Seeds: 10})
 }
 
 func TestInvalidOptions(t *testing.T) {
@@ -84,7 +84,7 @@ func newForgetfulCore(o demux.Options) (demux.Core, error) {
 
 func TestSeedsAreRepeated(t *testing.T) {
 	a := core.New(newForgetfulCore)
-	failures, err := Failures(Options{Spec: sim.Spec{Scenario: "calm", Ops: 8}, Adapter: a, First: 120, Seeds: 10})
+	failures, err := Failures(Options{Scenario: "calm", Ops: 8, Adapter: a, First: 120, Seeds: 10})
 	require.NoError(t, err)
 	require.Len(t, failures, 1)
 	require.True(t, property.NeedsRepeat(failures[0].Property), failures[0].ID())
@@ -92,10 +92,9 @@ func TestSeedsAreRepeated(t *testing.T) {
 
 // Only this module's core is held to the coverage probes. Another Adapter need not have them.
 func TestMissedProbeIsAnError(t *testing.T) {
-	total := sweep.Total{Spec: sim.Spec{Scenario: spec.Mix}, Sum: sweep.Sum{
+	total := sweep.Total{Scenario: spec.Mix,
 		Seeds: 10_000, Verdicts: map[sim.Verdict]uint64{sim.Pass: 10_000},
-		Probes: map[string]uint64{"match/acquire": 0},
-	}}
+		Probes: map[string]uint64{"match/acquire": 0}}
 	total.Summary.Checkable = 1
 	total.Summary.Scorecard[rule.Causes].Exercised = 1
 	ours, err := Options{}.resolve(t.Context(), false)

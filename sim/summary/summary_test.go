@@ -84,7 +84,7 @@ func TestCalmTestsLess(t *testing.T) {
 	var calm summary.Summary
 	r := sim.NewRunner(nil)
 	for seed := range long.N[uint64](40, 200) {
-		addRun(t, &calm, r, seed, sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: long.N(40, 0)}})
+		addRun(t, &calm, r, seed, sim.Config{Scenario: "calm", Ops: long.N(40, 0)})
 	}
 	require.Contains(t, calm.Scorecard.With(summary.Held, rule.OfContract), "match")
 	require.Contains(t, calm.Scorecard.With(summary.NotExercised, rule.OfContract), "fatal")
@@ -105,7 +105,7 @@ func TestMedianAndLongest(t *testing.T) {
 func TestStoppedRunsAreLinearizable(t *testing.T) {
 	r := sim.NewRunner(nil)
 	for seed := range long.N[uint64](600, 2000) {
-		res, err := r.Run(seed, sim.Config{Spec: sim.Spec{Scenario: "swarm"}, StepsMax: 1 + int64(seed%200)})
+		res, err := r.Run(seed, sim.Config{Scenario: "swarm", StepsMax: 1 + int64(seed%200)})
 		require.NoError(t, err)
 		histories := res.Summary.Histories
 		require.EqualValues(t, 1, histories["linearizable"]+histories["vacuous"], "seed %d: %v", seed, histories)

@@ -63,7 +63,7 @@ var milestoneTexts = [...]string{
 // attemptOf summarizes conn's progress so far.
 func (c *Client) attemptOf(conn *Conn) attempt {
 	t := attempt{
-		conn: conn.ID, dialedAt: conn.Dial.at, downAt: trace.Never, dialResult: dialResult{node: conn.Node},
+		conn: conn.ID, dialedAt: conn.Dial.at, downAt: trace.Never, node: conn.Node,
 		lasted:   c.Highest - conn.Dial.local,
 		cutReply: conn.unparsed > 0 && !conn.SawFatal(), cutWrite: conn.MidFrame || conn.Writing || conn.short,
 	}

@@ -13,7 +13,7 @@ import (
 func ExampleNew() {
 	runner := sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
 	for seed := range uint64(100) {
-		res, err := runner.Run(seed, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
+		res, err := runner.Run(seed, sim.Config{Scenario: "calm"})
 		if err != nil {
 			log.Fatal(err)
 		}

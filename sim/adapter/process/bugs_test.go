@@ -75,10 +75,9 @@ func run(t *testing.T, runner *sim.Runner, seed uint64, config sim.Config) sim.R
 func TestFindsTheBugsOfADriver(t *testing.T) {
 	var checks spec.Checks
 	require.NoError(t, checks.UnmarshalText([]byte("linearizability,register-first,terms")))
-	config := sim.Config{FailFast: true, Spec: sim.Spec{
+	config := sim.Config{FailFast: true,
 		Scenario: "calm", Nodes: 1, Clients: 1, Ops: 20, Checks: checks,
-		Faults: "lost-connection=0.2,client.preemption=0.5,clock-jump=0.5",
-	}}
+		Faults: "lost-connection=0.2,client.preemption=0.5,clock-jump=0.5"}
 
 	for bug, want := range map[string]string{
 		"dies-of-reset":    "panic",
@@ -100,9 +99,8 @@ func TestFindsTheBugsOfADriver(t *testing.T) {
 }
 
 func TestFindsListenerThatOutlivesItsCall(t *testing.T) {
-	config := sim.Config{FailFast: true, Spec: sim.Spec{
-		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 3, Keys: 1, Ops: 16, Faults: "caller.late-cancel=1,others=0",
-	}}
+	config := sim.Config{FailFast: true,
+		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 3, Keys: 1, Ops: 16, Faults: "caller.late-cancel=1,others=0"}
 	require.NoError(t, config.Checks.UnmarshalText([]byte("justified-close")))
 	result := firstFailure(t, "keeps-listener cancel", config)
 	require.Equal(t, "justified-close", result.Property, result.Evidence)
@@ -113,10 +111,9 @@ func TestFindsListenerThatOutlivesItsCall(t *testing.T) {
 
 // A blocked send excuses the late cancellation of another call only if it blocks the thread that reads the calls.
 func TestBlockedSendExcusesOnlyTheReadingThread(t *testing.T) {
-	config := sim.Config{FailFast: true, Spec: sim.Spec{
+	config := sim.Config{FailFast: true,
 		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 4, Keys: 1, Ops: 32,
-		Faults: "net.zero-window=0.3,caller.cancel=0.5,others=0",
-	}}
+		Faults: "net.zero-window=0.3,caller.cancel=0.5,others=0"}
 	require.NoError(t, config.Checks.UnmarshalText([]byte("cancel")))
 
 	threaded := runnerOf(t, "blocking.py", "holds-mutex")
@@ -146,9 +143,8 @@ func TestBlockedSendExcusesOnlyTheReadingThread(t *testing.T) {
 }
 
 func TestFindsDurationsThatAreClamped(t *testing.T) {
-	config := sim.Config{FailFast: true, Spec: sim.Spec{
-		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 1, Ops: 8, Faults: "caller.bad-argument=0.5,others=0",
-	}}
+	config := sim.Config{FailFast: true,
+		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 1, Ops: 8, Faults: "caller.bad-argument=0.5,others=0"}
 	require.NoError(t, config.Checks.UnmarshalText([]byte("terms,fatal,justified-failure")))
 	result := firstFailure(t, "clamps", config)
 	require.Equal(t, "terms", result.Property, result.Evidence)
@@ -160,9 +156,8 @@ func TestFindsDurationsThatAreClamped(t *testing.T) {
 // The test driver reads on a thread of its own, which sees a reply while the sender is preempted.
 func TestThreadedDriverExercisesRegisterFirst(t *testing.T) {
 	runner := runnerWithBug(t, "none")
-	config := sim.Config{Spec: sim.Spec{
-		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 1, Ops: 8, Faults: "client.preemption=1",
-	}}
+	config := sim.Config{
+		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 1, Ops: 8, Faults: "client.preemption=1"}
 	seedtest.Find(t, 100, "exercises register-first", func(seed uint64) bool {
 		return run(t, runner, seed, config).Score.Exercised&rule.SetOf("register-first") != 0
 	})
@@ -170,9 +165,8 @@ func TestThreadedDriverExercisesRegisterFirst(t *testing.T) {
 
 func TestFindsSocketsThatAreLeftBehind(t *testing.T) {
 	// Each lock is left to its lease, so the run lasts long enough.
-	config := sim.Config{FailFast: true, Spec: sim.Spec{
-		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 1, Keys: 1, Ops: 64, Faults: "caller.forget=1,others=0",
-	}}
+	config := sim.Config{FailFast: true,
+		Scenario: "calm", Nodes: 1, Clients: 1, Callers: 1, Keys: 1, Ops: 64, Faults: "caller.forget=1,others=0"}
 	require.NoError(t, config.Checks.UnmarshalText([]byte("linearizability")))
 	result := firstFailure(t, "keeps-sockets", config)
 	require.Equal(t, "leak", result.Property, result.Evidence)
@@ -182,7 +176,7 @@ func TestFindsSocketsThatAreLeftBehind(t *testing.T) {
 }
 
 func TestHalfCloseIsExplained(t *testing.T) {
-	config := sim.Config{FailFast: true, Spec: sim.Spec{Nodes: 1, Clients: 1, Callers: 1, Ops: 2, Faults: "others=0"}}
+	config := sim.Config{FailFast: true, Nodes: 1, Clients: 1, Callers: 1, Ops: 2, Faults: "others=0"}
 	result := firstFailure(t, "half-closes", config)
 	require.Contains(t, result.Evidence,
 		"client 0 half-closes connection 1, which counts as a close (see Limits in sim/drivers/README.md)")

@@ -60,7 +60,7 @@ func identify(command, ready string, pid int, used []string) (build uint64, code
 	for _, path := range asSet(used) {
 		files = append(files, codeAt(resolve(path))...)
 	}
-	for _, word := range strings.Fields(command) {
+	for word := range strings.FieldsSeq(command) {
 		if slices.Contains(used, word) { // for example, a script that starts the driver
 			files = append(files, word)
 		}
@@ -128,7 +128,7 @@ func classPath(jar string) (files []string) {
 	manifest, _ := fs.ReadFile(archive, "META-INF/MANIFEST.MF")
 	unfolded := strings.NewReplacer("\r\n ", "", "\n ", "").Replace(string(manifest))
 	if line := classPathLine.FindStringSubmatch(unfolded); line != nil {
-		for _, name := range strings.Fields(line[1]) {
+		for name := range strings.FieldsSeq(line[1]) {
 			files = append(files, filepath.Dir(jar)+"/"+name)
 		}
 	}

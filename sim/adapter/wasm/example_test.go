@@ -17,7 +17,7 @@ func ExampleBuild() {
 	runner := sim.NewRunner(client)
 	defer runner.Close()
 
-	result, err := runner.Run(1, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
+	result, err := runner.Run(1, sim.Config{Scenario: "calm"})
 	fmt.Println(result.Verdict, err)
 	// Output: pass <nil>
 }

@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"testing"
 
@@ -63,9 +64,7 @@ func TestCloneAndReset(t *testing.T) {
 				clone.CopyFrom(&d.Server)
 				clone.now = d.now
 				clone.queued = append([]uint64{}, d.queued...)
-				for what, yes := range d.decisions {
-					clone.decisions[what] = yes
-				}
+				maps.Copy(clone.decisions, d.decisions)
 			}
 			step := randomStep(r, i)
 			step(d)

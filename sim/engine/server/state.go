@@ -41,7 +41,7 @@ func (s *Server) CopyFrom(src *Server) {
 // AppendState appends a canonical encoding of the state, with times relative to now. Servers with equal options and
 // equal encodings behave identically from then on, given the same inputs and decisions.
 func (s *Server) AppendState(now clock.Time, dst []byte) []byte {
-	e := encoder{Encoder: state.Encoder{Dst: dst}, s: s, now: now}
+	e := encoder{Dst: dst, s: s, now: now}
 	e.Uint(uint64(s.Leader+1), s.Token)
 	for i := range s.Locks {
 		e.lock(&s.Locks[i])

@@ -117,7 +117,7 @@ func (c *Cluster) TakeLog(from *Cluster) {
 // AppendState appends the canonical encoding of c's state to dst. If two clusters in the same model checker scope have
 // equal encodings, they will behave identically given the same random choices.
 func (c *Cluster) AppendState(dst []byte) []byte {
-	e := encoder{Encoder: state.Encoder{Dst: dst}, now: c.Now()}
+	e := encoder{Dst: dst, now: c.Now()}
 	e.Bool(c.env.healthy)
 	e.Uint(uint64(c.env.opsLeft))
 	for f, budget := range &c.env.p.Budgets {

@@ -141,7 +141,7 @@ func TestHistoriesAreChecked(t *testing.T) {
 func TestSearchMissesNoHistory(t *testing.T) {
 	p := small(t, "close")
 	opts := Options{StatesMax: math.MaxInt, DepthMax: MaxDepth}
-	s := &search{task: task{newCluster: newCluster, params: p, opts: opts, stepsMax: math.MaxUint64}}
+	s := &search{newCluster: newCluster, params: p, opts: opts, stepsMax: math.MaxUint64}
 	(&worker{search: s}).work()
 
 	var history recorder.Recorder

@@ -191,7 +191,7 @@ type trail struct {
 func newAudit(t *testing.T, a *adapter.Adapter, p *cluster.Params, checks spec.Checks) *audit {
 	scope, _ := scenario.Find(p.Scenario)
 	newCluster := func() *cluster.Cluster { return cluster.New(a) }
-	w := &worker{search: &search{task: task{newCluster: newCluster, params: p, goal: scope.Goal, checks: checks}}}
+	w := &worker{search: &search{newCluster: newCluster, params: p, goal: scope.Goal, checks: checks}}
 	return &audit{t: t, w: w, next: w.newNode(), seen: map[uint64]visit{}}
 }
 

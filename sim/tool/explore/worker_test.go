@@ -62,7 +62,7 @@ func TestCycleThroughOpenStates(t *testing.T) {
 	cyclic := func() *cluster.Cluster { return cluster.New(spinner) }
 	for fails, newCluster := range map[bool]func() *cluster.Cluster{false: newCluster, true: cyclic} {
 		opts := Options{StatesMax: 10, DepthMax: MaxDepth}
-		s := &search{task: task{newCluster: newCluster, params: tiny(t), opts: opts, stepsMax: math.MaxUint64}}
+		s := &search{newCluster: newCluster, params: tiny(t), opts: opts, stepsMax: math.MaxUint64}
 		(&worker{search: s}).work() // halts and leaves its path open
 		require.True(t, s.halted.Load())
 

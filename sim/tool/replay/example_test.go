@@ -11,7 +11,7 @@ import (
 // This example records a run, converts it to text and back, and replays it.
 func Example() {
 	runner := sim.NewRunner(nil)
-	recorded, original, err := replay.Record(runner, 7, sim.Config{Spec: sim.Spec{Scenario: "calm"}})
+	recorded, original, err := replay.Record(runner, 7, sim.Config{Scenario: "calm"})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -13,7 +13,6 @@ import (
 	"ticketing/model/textfile"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
@@ -155,7 +154,7 @@ func (f *File) parsePreemption(value string) error {
 	if m == nil {
 		return errors.New(`not "preemption NUMBER sync|other FUNCTION in CALLER PASSED PASSED"`)
 	}
-	p := Preemption{Sync: m[2] == "sync", PreemptionPoint: adapter.PreemptionPoint{Function: m[3], Caller: m[4]}}
+	p := Preemption{Sync: m[2] == "sync", Function: m[3], Caller: m[4]}
 	p.Number, _ = strconv.Atoi(m[1]) // Already validated by preemptionLine.
 	p.Passed, _ = strconv.Atoi(m[5])
 	p.PassedAnyCaller, _ = strconv.Atoi(m[6])

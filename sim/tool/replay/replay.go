@@ -172,7 +172,7 @@ func (f *File) Locate(r Runner) error {
 	}
 	var src choice.Replay
 	src.Reset(f.Draws)
-	locator := &cluster.Locator{Recorder: choice.Recorder{Source: &src}}
+	locator := &cluster.Locator{Source: &src}
 	_, err := r.Run(f.Seed, sim.Config{Spec: f.Spec, Source: locator, FailFast: true})
 	f.Preemptions = locator.Found
 	return err

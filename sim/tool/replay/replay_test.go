@@ -34,7 +34,7 @@ func TestRecordedSeedReplays(t *testing.T) {
 
 func TestReplayDiverges(t *testing.T) {
 	r := sim.NewRunner(nil)
-	f, _, err := replay.Record(r, 1, sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: 32}})
+	f, _, err := replay.Record(r, 1, sim.Config{Scenario: "calm", Ops: 32})
 	require.NoError(t, err)
 	short, long := *f, *f
 	short.Draws = f.Draws[:len(f.Draws)-1]

@@ -6,7 +6,6 @@ import (
 	"log"
 	"strings"
 
-	"ticketing/sim"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
 )
@@ -14,9 +13,9 @@ import (
 // This example sweeps 5 seeds and writes the summary for a CI job.
 func Example() {
 	total, err := sweep.Run(context.Background(), sweep.Options{
-		Spec:    sim.Spec{Scenario: "calm"},
-		Seeds:   sweep.Range{To: 5},
-		Workers: 1,
+		Scenario: "calm",
+		Seeds:    sweep.Range{To: 5},
+		Workers:  1,
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -49,7 +49,7 @@ func TestRunPage(t *testing.T) {
 	var whole replay.Recording
 	seedtest.Find(t, 1000, "fails between steps 50 and 500", func(seed uint64) bool {
 		var err error
-		config := sim.Config{Spec: sim.Spec{Scenario: "leader-storm", Ops: 32}}
+		config := sim.Config{Scenario: "leader-storm", Ops: 32}
 		whole.File, whole.Result, err = replay.Record(s, seed, config)
 		require.NoError(t, err)
 		return whole.File.Verdict == sim.Violation && whole.File.Step > 50 && whole.File.Step < 500

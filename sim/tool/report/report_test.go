@@ -45,7 +45,7 @@ func hostileReport(findings int) *Report {
 }
 
 func TestBrokenRuleInEveryFormat(t *testing.T) {
-	total := &Total{Total: sweep.Total{Spec: sim.Spec{Scenario: spec.Mix, Client: "./my/client"}}}
+	total := &Total{Scenario: spec.Mix, Client: "./my/client"}
 	total.Summary.Scorecard[0] = summary.Tally{Checked: 9, Exercised: 5, Broken: 2, FirstSeed: 7}
 	r := &Report{Totals: []*Total{total}}
 	for _, write := range []func(io.Writer) error{r.WriteSummary, r.WriteJUnit, r.WriteJSON} {
@@ -93,7 +93,7 @@ func TestReportsOmitWhatClientLacks(t *testing.T) {
 		a := *core.Default
 		a.Tuned = has
 		a.Core = has
-		res, err := sim.NewRunner(&a).Run(1, sim.Config{Spec: sim.Spec{Scenario: "calm"}, Start: func(h *trace.Header) {
+		res, err := sim.NewRunner(&a).Run(1, sim.Config{Scenario: "calm", Start: func(h *trace.Header) {
 			require.Equal(t, has, strings.Contains(ParametersText(h.Parameters), "tuning"))
 		}})
 		require.NoError(t, err)
@@ -103,7 +103,7 @@ func TestReportsOmitWhatClientLacks(t *testing.T) {
 
 func TestSizeNamesLoweredLimits(t *testing.T) {
 	var h trace.Header
-	c := sim.Config{Spec: sim.Spec{Scenario: "capacity", Ops: 2}, Start: func(got *trace.Header) { h = *got }}
+	c := sim.Config{Scenario: "capacity", Ops: 2, Start: func(got *trace.Header) { h = *got }}
 	seedtest.Find(t, 1000, "lowers MaxHeld", func(seed uint64) bool {
 		_, err := sim.Run(seed, c)
 		require.NoError(t, err)
@@ -113,7 +113,7 @@ func TestSizeNamesLoweredLimits(t *testing.T) {
 }
 
 func TestOnlyFailuresHaveCommands(t *testing.T) {
-	example := sim.Result{Seed: 7, Spec: sim.Spec{Scenario: scenario.Mixed(7)}}
+	example := sim.Result{Seed: 7, Scenario: scenario.Mixed(7)}
 	f := &sweep.Finding{Runs: 1, Example: example}
 	require.Equal(t, "go run ./cmd/ticketsim run 7", findingCommand(f))
 	f.Recorded, f.Shrunk = &sim.Result{}, true
@@ -133,7 +133,7 @@ func TestOnlyFailuresHaveCommands(t *testing.T) {
 // The mix never selects an outage, so no command may omit this scenario, whatever the seed.
 func TestCommandsKeepTheScenario(t *testing.T) {
 	const want = "ticketsim run 7 --scenario no-outage"
-	c := &sweep.Total{Spec: sim.Spec{Scenario: "no-outage"}, Known: "match=1%"}
+	c := &sweep.Total{Scenario: "no-outage", Known: "match=1%"}
 	c.Seeds = 20
 	c.Summary.Scorecard[rule.Match] = summary.Tally{Checked: 20, Exercised: 20, Broken: 10, FirstSeed: 7}
 	c.Violations = map[string]sweep.Occurrences{"match": {Runs: 10, FirstSeed: 7}}

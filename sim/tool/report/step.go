@@ -39,7 +39,7 @@ type Step struct {
 
 // ReadStep reads the step in dir. It returns an error if a file is unreadable or the [StepFile] is missing.
 func ReadStep(dir string) (Step, error) {
-	s := Step{Name: filepath.Base(dir), origin: origin{dir: dir}}
+	s := Step{Name: filepath.Base(dir), dir: dir}
 	night, nightErr := readOptional(filepath.Join(dir, "night"))
 	began, beganErr := readOptional(filepath.Join(dir, "began"))
 	seconds, secondsErr := readOptional(filepath.Join(dir, "seconds"))

@@ -127,7 +127,7 @@ func TestSimulatorIsBlamed(t *testing.T) {
 		return traits
 	}
 	res, err = session.New(&fickle).Run(1, sim.Config{
-		Spec: sim.Spec{Scenario: "cancel-storm"}, Repeat: true, Start: func(*trace.Header) { cancel = false },
+		Scenario: "cancel-storm", Repeat: true, Start: func(*trace.Header) { cancel = false },
 	})
 	require.NoError(t, err)
 	require.Equal(t, "nondeterminism", res.ID(), res.Evidence)

@@ -39,7 +39,7 @@ func FuzzSimulation(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		source := byteSource(data[:min(len(data), 1<<14)])
-		c := sim.Config{Spec: sim.Spec{Scenario: "swarm"}, Source: &source, StepsMax: 20_000}
+		c := sim.Config{Scenario: "swarm", Source: &source, StepsMax: 20_000}
 		file, res, err := replay.Record(s, 0, c)
 		if err != nil || res.Verdict != sim.Pass && res.Verdict != sim.Unknown {
 			t.Fatalf("%v%s\n%s", err, report.Describe(&res), file.Text())

@@ -73,7 +73,7 @@ func TestPreemptionIsFoundAgainByLocation(t *testing.T) {
 	after := racySession("step", added...)
 	renamed := racySession("renamed", added...)
 
-	config := sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: 40, Faults: "client.switch=0.7,others=0"}}
+	config := sim.Config{Scenario: "calm", Ops: 40, Faults: "client.switch=0.7,others=0"}
 	var file *replay.File
 	seedtest.Find(t, 1000, "shows a race that is not found again by chance", func(seed uint64) bool {
 		file, _, _ = replay.Record(before, seed, config)

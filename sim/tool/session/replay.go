@@ -337,7 +337,7 @@ const targetsMax = 4
 // Odd-numbered runs ignore the calling function when matching locations, in case the function was renamed.
 func (x *search) preemptionSource(branch *choice.Branch, number int) *cluster.Locator {
 	draws, preemptions := x.file.Draws, x.file.Preemptions
-	l := &cluster.Locator{Recorder: choice.Recorder{Source: branch}, Follow: preemptions, AnyCaller: number%2 == 1}
+	l := &cluster.Locator{Source: branch, Follow: preemptions, AnyCaller: number%2 == 1}
 	if round := number / 2; round > 0 {
 		scenarioOnly := choice.ScenarioDraws(draws)
 		draws = draws[:scenarioOnly+int(choice.Mix(uint64(number))%uint64(len(draws)-scenarioOnly+1))]

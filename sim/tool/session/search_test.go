@@ -10,7 +10,7 @@ import (
 )
 
 func TestFuzzedRunsOutlastALateFailure(t *testing.T) {
-	late := &replay.File{Spec: sim.Spec{Scenario: "calm"}, Verdict: sim.Violation, Step: 500_000, Seeded: true}
+	late := &replay.File{Scenario: "calm", Verdict: sim.Violation, Step: 500_000, Seeded: true}
 	x, err := New(nil).newSearch(late, &replay.Recording{File: late})
 	require.NoError(t, err)
 	_, c := x.fuzzedRun(1)

@@ -264,7 +264,7 @@ func buggySimulator() *adapter.Adapter {
 }
 
 func TestSimulatorPanicIsInternalError(t *testing.T) {
-	o := sweep.Options{Spec: sim.Spec{Scenario: "calm"}, Seeds: sweep.Range{From: 127, To: 128}, Workers: 1}
+	o := sweep.Options{Scenario: "calm", Seeds: sweep.Range{From: 127, To: 128}, Workers: 1}
 	o.Adapter = buggySimulator()
 	total, _ := sweep.Run(t.Context(), o)
 	require.Len(t, total.Findings, 1)
@@ -276,7 +276,7 @@ func TestSimulatorPanicIsInternalError(t *testing.T) {
 func TestSimulatorPanicIsReplayable(t *testing.T) {
 	s := session.New(buggySimulator())
 	for _, scenario := range []string{"", spec.Mix, "calm"} {
-		file, res, err := replay.Record(s, 1, sim.Config{Spec: sim.Spec{Scenario: scenario}})
+		file, res, err := replay.Record(s, 1, sim.Config{Scenario: scenario})
 		require.NoError(t, err)
 		require.Equal(t, "simulator-panic", res.Property)
 		require.Equal(t, "session-test-go", res.Symptom)

@@ -5,7 +5,6 @@ import (
 	"runtime"
 	"testing"
 
-	"ticketing/sim"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -15,7 +14,7 @@ const benchSeeds = 1024 // seeds per iteration
 func BenchmarkSweep(b *testing.B) {
 	b.ReportAllocs()
 	steps := int64(0)
-	o := sweep.Options{Spec: sim.Spec{Scenario: "swarm"}, Seeds: sweep.Range{To: benchSeeds}, Workers: 1}
+	o := sweep.Options{Scenario: "swarm", Seeds: sweep.Range{To: benchSeeds}, Workers: 1}
 	for b.Loop() {
 		total, _ := sweep.Run(context.Background(), o)
 		steps += total.Steps

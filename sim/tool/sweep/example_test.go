@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log"
 
-	"ticketing/sim"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/sweep"
 )
@@ -16,7 +15,7 @@ func Example() {
 	for i := range uint64(2) {
 		shard := sweep.Shard{Number: i, Count: 2}
 		result, err := sweep.Run(context.Background(), sweep.Options{
-			Spec:    sim.Spec{Scenario: spec.Mix, Ops: 16},
+			Scenario: spec.Mix, Ops: 16,
 			Seeds:   shard.Of(sweep.Range{To: 50}),
 			Workers: 2,
 		})

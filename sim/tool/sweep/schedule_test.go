@@ -13,7 +13,7 @@ func TestWorkersWaitForASlowBatch(t *testing.T) {
 	for _, interrupt := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			all := Range{To: 1000}
-			s := &scheduler{Options: Options{Seeds: all, Workers: 2}, batchSeeds: 1, unassigned: all}
+			s := &scheduler{Seeds: all, Workers: 2, batchSeeds: 1, unassigned: all}
 			s.ahead, s.changed.L = map[uint64]outcome{}, &s.mu
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()

@@ -27,7 +27,7 @@ func run(o sweep.Options) *sweep.Total {
 func TestSumIsIndependentOfOrder(t *testing.T) {
 	seeds := long.N[uint64](100, 300)
 	o := sweep.Options{
-		Spec: sim.Spec{Scenario: "lease-edge", Ops: long.N(4, 64)}, Seeds: sweep.Range{From: 4000, To: 4000 + seeds},
+		Scenario: "lease-edge", Ops: long.N(4, 64), Seeds: sweep.Range{From: 4000, To: 4000 + seeds},
 		Workers: 1, Adapter: buggy,
 	}
 	var checkpoint []byte
@@ -55,7 +55,7 @@ func TestSumIsIndependentOfOrder(t *testing.T) {
 
 // Each probe that was hit comes with the shortest run that hit it, preferring runs that pass.
 func TestProbesComeWithTheirShortestRun(t *testing.T) {
-	o := sweep.Options{Spec: sim.Spec{Ops: 8}, Seeds: sweep.Range{From: 100, To: 160}, Workers: 2, Adapter: buggy}
+	o := sweep.Options{Ops: 8, Seeds: sweep.Range{From: 100, To: 160}, Workers: 2, Adapter: buggy}
 	total := run(o)
 
 	type candidate struct {
@@ -86,7 +86,7 @@ func TestProbesComeWithTheirShortestRun(t *testing.T) {
 
 func TestLimitStopsAtTheSameSeedWithAnyWorkers(t *testing.T) {
 	o := sweep.Options{
-		Spec: sim.Spec{Scenario: "calm", Ops: 4}, Seeds: sweep.Range{To: 1000}, FindingsMax: 1, Workers: 1,
+		Scenario: "calm", Ops: 4, Seeds: sweep.Range{To: 1000}, FindingsMax: 1, Workers: 1,
 		Adapter: buggy,
 	}
 	one, err := sweep.Run(t.Context(), o)

@@ -38,10 +38,9 @@ func TestSweepWithoutEvidenceIsUnknown(t *testing.T) {
 }
 
 func TestKnownViolationKeepsCoverageProbes(t *testing.T) {
-	c := Total{Spec: sim.Spec{Scenario: spec.Mix}, Known: "leak", Sum: Sum{
+	c := Total{Scenario: spec.Mix, Known: "leak",
 		Seeds: 10_000, Verdicts: map[sim.Verdict]uint64{sim.Pass: 10_000},
-		Probes: map[string]uint64{"match/acquire": 0}, Violations: map[string]Occurrences{"leak": {Runs: 1}},
-	}}
+		Probes: map[string]uint64{"match/acquire": 0}, Violations: map[string]Occurrences{"leak": {Runs: 1}}}
 	require.Equal(t, []string{"match/acquire"}, c.NotCovered())
 }
 
@@ -57,7 +56,7 @@ func replayDir(t *testing.T, dir string, v version, known spec.Known) (failing [
 
 func TestFailureOfFuzzedRunBecomesAFinding(t *testing.T) {
 	// Without draws, the file's own run makes no call.
-	fixed := &replay.File{Spec: sim.Spec{Scenario: "calm"}, Verdict: sim.Violation, Property: "stall", Step: 1000}
+	fixed := &replay.File{Scenario: "calm", Verdict: sim.Violation, Property: "stall", Step: 1000}
 	buggy := version{4, slow(func(m demux.Core, now demux.Time, in *demux.Input) []demux.Effect {
 		if in.Kind == demux.InputRelease {
 			panic("bug")
@@ -95,7 +94,7 @@ func panicsAtClose(step demuxtest.Step) *adapter.Adapter {
 
 func TestTooFrequentNeedsTenRunsAndThreeTimesTheRate(t *testing.T) {
 	tooFrequent := func(known spec.Known, runs uint64) bool {
-		total := Total{Known: known, Sum: Sum{Seeds: 100}}
+		total := Total{Known: known, Seeds: 100}
 		total.addViolation("match", Occurrences{Runs: runs})
 		total.applyKnown()
 		return total.TooFrequent("match")
@@ -127,7 +126,7 @@ func TestNondeterminismBehindAViolationIsNotAccepted(t *testing.T) {
 		}
 		return effects
 	})
-	o := Options{Spec: sim.Spec{Scenario: "calm", Ops: 8}, Seeds: Range{To: 3}, Workers: 1, Adapter: randomTokens}
+	o := Options{Scenario: "calm", Ops: 8, Seeds: Range{To: 3}, Workers: 1, Adapter: randomTokens}
 	total, err := Run(t.Context(), o)
 	require.NoError(t, err)
 	o.Known = spec.KnownOf(slices.DeleteFunc(total.ViolationIDs(), property.NeedsRepeat)...)

@@ -110,7 +110,7 @@ func TestLongRunDeliversEveryCallBeforeItsCrash(t *testing.T) {
 		seeded.Reset(1)
 		draws := choice.Recorder{Source: &seeded}
 		res, err := r.Run(1, sim.Config{
-			Spec: sim.Spec{Scenario: "calm", Ops: lastStep}, Source: &draws, Start: func(*trace.Header) { starts++ },
+			Scenario: "calm", Ops: lastStep, Source: &draws, Start: func(*trace.Header) { starts++ },
 			Event: func(e *trace.Event) {
 				if e.Kind != trace.BytesInFlight { // Only a process that survives the run reports these.
 					events = append(events, fmt.Sprint(e.Step, e.At, e))
@@ -142,7 +142,7 @@ func TestCrashThatDoesNotRecurStillFails(t *testing.T) {
 	r := worker.NewRunner(session.Isolate(a, "-test.run=^"+t.Name()+"$"))
 	defer r.Close()
 	for _, fails := range []bool{false, true} {
-		res, err := r.Run(1, sim.Config{Spec: sim.Spec{Scenario: "calm", Clients: 1, Ops: 4}})
+		res, err := r.Run(1, sim.Config{Scenario: "calm", Clients: 1, Ops: 4})
 		require.NoError(t, err)
 		require.Equal(t, fails, res.Fails(), res.Evidence)
 	}

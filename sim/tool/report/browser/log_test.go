@@ -31,7 +31,7 @@ func TestLog(t *testing.T) {
 	s := session.New(&a)
 	var res sim.Result
 	seedtest.Find(t, 1000, "fails after 100 steps", func(seed uint64) bool {
-		res, _ = s.Run(seed, sim.Config{Spec: sim.Spec{Scenario: "swarm", Ops: 40, Clients: 1}, FailFast: true})
+		res, _ = s.Run(seed, sim.Config{Scenario: "swarm", Ops: 40, Clients: 1, FailFast: true})
 		return res.Verdict == sim.Violation && res.Steps >= 100
 	})
 

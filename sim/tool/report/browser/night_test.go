@@ -85,7 +85,7 @@ func night(t *testing.T) *report.Report {
 	s := session.New(faulty)
 	for i := range total.Findings {
 		f := &total.Findings[i]
-		file, _, err := replay.Record(s, f.Example.Seed, sim.Config{Spec: sim.Spec{Scenario: f.Example.Scenario}})
+		file, _, err := replay.Record(s, f.Example.Seed, sim.Config{Scenario: f.Example.Scenario})
 		require.NoError(t, err)
 		f.ReplayFile = filepath.Join(t.TempDir(), "a.replay")
 		require.NoError(t, file.Save(f.ReplayFile))

@@ -62,7 +62,7 @@ func shrunkFailure(t testing.TB, scenario string) *report.Run {
 }
 
 func failingRun(t testing.TB, s *session.Session, scenario string) (run replay.Recording) {
-	config := sim.Config{Spec: sim.Spec{Scenario: scenario, Clients: 2, Keys: 2, Ops: 40}}
+	config := sim.Config{Scenario: scenario, Clients: 2, Keys: 2, Ops: 40}
 	seedtest.Find(t, 10_000, "violates ends-sent between steps 150 and 300", func(seed uint64) bool {
 		recorded, res, err := replay.Record(s, seed, config)
 		require.NoError(t, err)
@@ -104,7 +104,7 @@ func TestLabelsCoverNoLane(t *testing.T) {
 	var r *report.Run
 	seedtest.Find(t, 1000, "makes client 2 read a reply", func(seed uint64) (reads bool) {
 		file, _, err := replay.Record(s, seed, sim.Config{
-			Spec:  sim.Spec{Scenario: "byzantine", Clients: 3, Ops: 12},
+			Scenario: "byzantine", Clients: 3, Ops: 12,
 			Event: func(e *trace.Event) { reads = reads || e.Kind == trace.ReplyRead && e.Client == 2 },
 		})
 		require.NoError(t, err)
@@ -132,7 +132,7 @@ func TestLongNamesOfLanesStayApart(t *testing.T) {
 	s := session.New(nil)
 	var r *report.Run
 	seedtest.Find(t, 100, "uses the twelfth caller", func(seed uint64) bool {
-		file, _, err := replay.Record(s, seed, sim.Config{Spec: sim.Spec{Scenario: "calm", Callers: 12, Ops: 48}})
+		file, _, err := replay.Record(s, seed, sim.Config{Scenario: "calm", Callers: 12, Ops: 48})
 		require.NoError(t, err)
 		r = explain(t, s, file)
 		return slices.ContainsFunc(r.Timeline.Events, func(e timeline.Event) bool { return e.Caller == "11" })
@@ -272,7 +272,7 @@ func TestFilterStepAndLink(t *testing.T) {
 // TestHistory opens Porcupine's visualization, which is embedded in the page.
 func TestHistory(t *testing.T) {
 	s := session.New(nil)
-	file, _, err := replay.Record(s, 0, sim.Config{Spec: sim.Spec{Scenario: "calm", Ops: 32}})
+	file, _, err := replay.Record(s, 0, sim.Config{Scenario: "calm", Ops: 32})
 	require.NoError(t, err)
 	p := open(t, render(t, explain(t, s, file)), 1440, 900, "light")
 	opened := chromedp.WaitNewTarget(p, func(*target.Info) bool { return true })

@@ -75,9 +75,8 @@ func TestLongRunShowsWhoReallyHeldTheLock(t *testing.T) {
 		core, err := demux.New(o)
 		return wrongCore{core, demux.Indeterminate, demux.NotSent}, err
 	}))
-	config := sim.Config{Spec: sim.Spec{
-		Scenario: "calm", Checks: spec.CheckLinearizability, Ops: 200, Callers: 1, Faults: "server.drop-reply,others=0",
-	}}
+	config := sim.Config{
+		Scenario: "calm", Checks: spec.CheckLinearizability, Ops: 200, Callers: 1, Faults: "server.drop-reply,others=0"}
 	found := 0
 	seedtest.Find(t, 1000, "adds enough long runs that time out on a free lock", func(seed uint64) bool {
 		s := record(t, run, config, seed)

@@ -59,7 +59,7 @@ func TestEvidence(t *testing.T) {
 		wanted := long.N(3, 30)
 		seedtest.Find(t, 10_000, "adds enough violations of "+c.property, func(seed uint64) bool {
 			r := NewRecorder(nil)
-			res, err := run.Run(seed, r.Config(sim.Config{Spec: sim.Spec{Scenario: "swarm", Ops: 40}}))
+			res, err := run.Run(seed, r.Config(sim.Config{Scenario: "swarm", Ops: 40}))
 			require.NoError(t, err)
 			s := r.Timeline(&res)
 			if s.Run.Property != c.property {
@@ -296,7 +296,7 @@ func TestCausesOfHeldReply(t *testing.T) {
 // The evidence for two holders cites both grants, and the request with which the client released the first.
 func TestEvidenceOfUnrequestedRelease(t *testing.T) {
 	run := sim.NewRunner(core.New(demuxtest.NewReleasingGrants))
-	config := sim.Config{Spec: sim.Spec{Scenario: "calm", Checks: spec.CheckLinearizability, Ops: 20}}
+	config := sim.Config{Scenario: "calm", Checks: spec.CheckLinearizability, Ops: 20}
 	var r *Recorder
 	var res sim.Result
 	seedtest.Find(t, 1000, "has two holders", func(seed uint64) bool {

@@ -14,7 +14,7 @@ func Example() {
 	runner := sim.NewRunner(core.New(demuxtest.New(demuxtest.BusyForTimedOut)))
 	for seed := range uint64(100) {
 		recorder := timeline.NewRecorder(nil)
-		res, _ := runner.Run(seed, recorder.Config(sim.Config{Spec: sim.Spec{Scenario: "calm"}}))
+		res, _ := runner.Run(seed, recorder.Config(sim.Config{Scenario: "calm"}))
 		if res.Verdict == sim.Pass {
 			continue
 		}
