@@ -28,4 +28,5 @@ jobs:
         with:
           go-version: 1.27.x
           check-latest: true
+      - uses: ./.github/actions/toolchains
       - run: .ci/run ${{ matrix.steps }}

@@ -59,6 +59,8 @@ jobs:
         with:
           go-version: 1.27.x
           check-latest: true
+      - if: env.DRIVER != ''
+        uses: ./.github/actions/toolchains
       - run: sh -c "$SET_UP"
       - uses: actions/cache/restore@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
         id: restore
@@ -105,6 +107,8 @@ jobs:
         with:
           go-version: 1.27.x
           check-latest: true
+      - if: env.DRIVER != ''
+        uses: ./.github/actions/toolchains
       - run: sh -c "$SET_UP"
       - run: exec .ci/nightly explore regressions
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
@@ -132,6 +136,8 @@ jobs:
           pattern: results-*
           path: findings
           merge-multiple: true
+      - if: env.DRIVER != ''
+        uses: ./.github/actions/toolchains
       - run: sh -c "$SET_UP"
       - run: .ci/nightly jobs report
         env:

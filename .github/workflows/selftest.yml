@@ -38,9 +38,7 @@ jobs:
         with:
           go-version: 1.27.x
           check-latest: true
-      - run: |
-          "$CONDA/bin/conda" create -q -y -p "$RUNNER_TEMP/mamba" --override-channels -c conda-forge micromamba=2.9.0
-          echo "$RUNNER_TEMP/mamba/bin" >>"$GITHUB_PATH"
+      - uses: ./.github/actions/toolchains
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0 # the test cluster's pods need user namespaces
       - run: exec .ci/selftest ${{ matrix.steps }}
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0

@@ -4,7 +4,7 @@
 // A driver is a small program that reads calls from stdin and forwards them to the client library; see package lines.
 // Each simulated client is one driver process, which is restarted after a simulated crash. A preload library puts the
 // process's clock, network, random numbers and thread scheduling under the simulator's control. This requires Linux,
-// glibc and a C compiler.
+// glibc and a C23 compiler.
 //
 // If a driver fails to start or violates the line protocol, testing stops with an error that suggests a fix. If it
 // crashes, loops forever or prints too much after becoming ready, the run reports a client failure. Either report

@@ -5,7 +5,7 @@
 // depend on the machine's speed or load. Threads switch only when they block, yield or spin, so data races go
 // undetected.
 //
-// The package requires 64-bit Linux, glibc 2.31 or later, and a C compiler. It has these limitations:
+// The package requires 64-bit Linux, glibc 2.31 or later, and a C23 compiler. It has these limitations:
 //
 //   - Programs that bypass glibc, such as static binaries and Go binaries, cannot be simulated.
 //   - Subprocesses and their signals, name resolution, UDP, listening sockets and TCP keep-alives are not simulated.

@@ -21,7 +21,7 @@ import (
 //go:embed preload/*.c preload/*.h
 var sources embed.FS
 
-const compilerFlags = "-std=gnu11 -O1 -shared -fPIC -fvisibility=hidden -U_FORTIFY_SOURCE -pthread -ldl"
+const compilerFlags = "-std=gnu23 -O1 -shared -fPIC -fvisibility=hidden -U_FORTIFY_SOURCE -pthread -ldl"
 
 // libraryName is the name of the preload library as it appears in /proc/PID/maps.
 const libraryName = "ticketing-preload"

@@ -21,12 +21,12 @@ static const struct {
     {"/sys/devices/system/cpu/present", "0\n"},
 };
 
-// simulated_text returns a file's simulated contents, or NULL if the file is not simulated.
+// simulated_text returns a file's simulated contents, or nullptr if the file is not simulated.
 static const char *simulated_text(const char *path) {
     for (size_t i = 0; i < sizeof fixed_files / sizeof *fixed_files; i++) {
         if (strcmp(path, fixed_files[i].path) == 0) return fixed_files[i].text;
     }
-    if (strcmp(path, "/proc/sys/kernel/random/uuid") != 0) return NULL;
+    if (strcmp(path, "/proc/sys/kernel/random/uuid") != 0) return nullptr;
 
     static char uuid[38];
     uint16_t n[8];

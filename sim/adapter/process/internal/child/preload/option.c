@@ -81,7 +81,7 @@ static const struct rule *rule_of(int level, int name) {
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
         if (rules[i].level == level && rules[i].name == name) return &rules[i];
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool has_level(const struct sock *s, int level) {
@@ -91,12 +91,12 @@ static bool has_level(const struct sock *s, int level) {
 
 static bool is_name(int name) { return name > 0 && name <= OPTION_NAME_MAX; }
 
-// find_option returns the stored option, or NULL if the program has not set it.
+// find_option returns the stored option, or nullptr if the program has not set it.
 static struct option *find_option(struct sock *s, int level, int name) {
     for (struct option *o = s->options; o < s->options + s->option_count; o++) {
         if (o->level == level && o->name == name) return o;
     }
-    return NULL;
+    return nullptr;
 }
 
 // Setting options.

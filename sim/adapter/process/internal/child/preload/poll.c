@@ -159,7 +159,7 @@ HOOK ssize_t recvfrom(int fd, void *buffer, size_t size, int flags, __SOCKADDR_A
 }
 
 HOOK ssize_t recv(int fd, void *buffer, size_t size, int flags) {
-    return recvfrom(fd, buffer, size, flags, NULL, NULL);
+    return recvfrom(fd, buffer, size, flags, nullptr, nullptr);
 }
 
 // await_line waits until a line can be read from stdin without blocking. This must happen before calling into stdio,

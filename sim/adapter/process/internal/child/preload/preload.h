@@ -26,7 +26,6 @@
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -44,12 +43,12 @@
 #define HOOK __attribute__((visibility("default")))
 
 // ALIAS exports an existing hook under another name.
-#define ALIAS(name, hook) HOOK __typeof__(hook) name __attribute__((alias(#hook)))
+#define ALIAS(name, hook) HOOK typeof(hook) name __attribute__((alias(#hook)))
 
 // REAL(f) is glibc's original implementation of f.
 #define REAL(f)                            \
     ({                                     \
-        static __typeof__(f) *real;        \
+        static typeof(f) *real;        \
         if (!real) real = find_real(#f);   \
         real;                              \
     })
@@ -98,9 +97,9 @@ enum { HOST_FD = 60, DATA_MAX = 1 << 15 };
 
 bool simulated(void);
 void *find_real(const char *name);
-_Noreturn void die(const char *why);
+[[noreturn]] void die(const char *why);
 void host_tell(enum kind kind, uint32_t conn, int64_t value, const void *data, size_t size);
-_Noreturn void host_give_up(enum kind kind, int64_t value, const char *what);
+[[noreturn]] void host_give_up(enum kind kind, int64_t value, const char *what);
 void host_check_memory(void);
 ssize_t host_check_write(ssize_t result);
 int64_t host_answer(void);
@@ -111,8 +110,8 @@ void host_file_used(const char *path);
 
 // thread.c
 
-// self is the calling thread, or NULL if it is not simulated.
-extern __thread struct thread *self __attribute__((tls_model("initial-exec")));
+// self is the calling thread, or nullptr if it is not simulated.
+extern thread_local struct thread *self __attribute__((tls_model("initial-exec")));
 
 void thread_init(void);
 bool thread_alone(void);

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <sys/random.h>
 
-// A WEAK function's address is NULL unless the function is linked into the program.
+// A WEAK function's address is nullptr unless the function is linked into the program.
 #define WEAK extern __attribute__((weak, visibility("default")))
 
 WEAK void JLI_Launch(void);
@@ -116,7 +116,7 @@ static void recognize(struct thread *t, const char *name) {
 }
 
 HOOK int pthread_setname_np(pthread_t id, const char *name) {
-    struct thread *t = simulated() ? thread_with_id(id) : NULL;
+    struct thread *t = simulated() ? thread_with_id(id) : nullptr;
     if (t) recognize(t, name);
     return REAL(pthread_setname_np)(id, name);
 }
@@ -132,7 +132,7 @@ static int succeed(void) { return 1; }
 // This struct matches the layout of OpenSSL's RAND_METHOD.
 static const struct {
     void *seed, *bytes, *cleanup, *add, *pseudorand, *status;
-} openssl_method = {succeed, openssl_bytes, NULL, succeed, openssl_bytes, succeed};
+} openssl_method = {succeed, openssl_bytes, nullptr, succeed, openssl_bytes, succeed};
 
 static int count_loads(struct dl_phdr_info *info, size_t size, void *unused) { return info->dlpi_adds; }
 
@@ -145,13 +145,13 @@ void runtime_notice_openssl(void) {
     static bool replaced;
     static int known_loads;
     if (replaced || RAND_set_rand_method) return;
-    int loads = dl_iterate_phdr(count_loads, NULL);
+    int loads = dl_iterate_phdr(count_loads, nullptr);
     if (loads == known_loads) return;
     known_loads = loads;
 
     for (size_t i = 0; i < sizeof names / sizeof *names && !replaced; i++) {
         void *library = dlopen(names[i], RTLD_LAZY | RTLD_NOLOAD);
-        __typeof__(RAND_set_rand_method) *set_method = library ? dlsym(library, "RAND_set_rand_method") : NULL;
+        typeof(RAND_set_rand_method) *set_method = library ? dlsym(library, "RAND_set_rand_method") : nullptr;
         replaced = set_method;
         if (set_method) set_method(&openssl_method);
     }
