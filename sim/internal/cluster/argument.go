@@ -24,7 +24,7 @@ func (w *workload) spoilArgument(v *caller, e *trace.Event, in *adapter.Input) {
 	traits := &w.p.Traits
 	cancelIsOff := traits.Cancel && !w.enabled(fault.Cancel) // The client can cancel, but this run must not.
 	switch drawn := w.choose("caller.which-argument", 4); {
-	case drawn == badLease && w.badLeaseOp(v.client, v.key) == 0:
+	case drawn == badLease && w.mayPassBadLease(v):
 		v.badLease = w.drawTooLong(in.Lease, traits.Wire.MaxLease())
 		in.Lease = v.badLease
 	case drawn == badWait && !cancelIsOff:
@@ -55,6 +55,12 @@ func (w *workload) noteInvalidCall(f *trace.Failure) {
 			trace.OperationText(client, trace.OpOf(v.index, trace.PartAcquire)), fault.BadArgument)
 		f.Notes = slices.Insert(slices.Clip(f.Notes), min(1, len(f.Notes)), note) // The panic's message stays first.
 	}
+}
+
+// mayPassBadLease reports whether v's call would get the request of a client that caps its lease at the wire's limit.
+func (w *workload) mayPassBadLease(v *caller) bool {
+	capped := tag{client: v.client, key: v.key, lease: uint32(w.p.Traits.Wire.MaxLease() / clock.Millisecond)}
+	return w.badLeaseOp(v.client, v.key) == 0 && (capped == v.tag() || w.isFree(capped))
 }
 
 // badLeaseOp returns client c's pending acquire of key whose lease is too long, or 0. There is at most one.

@@ -84,3 +84,41 @@ func TestRunDoesNotDependOnTheChecks(t *testing.T) {
 		require.Equal(t, checked.QuiescentBy(), unchecked.QuiescentBy(), "seed %d", seed)
 	}
 }
+
+// A client that caps a lease writes the longest one. If that request could be an earlier call's, its grant would be
+// reported under rule match instead of rule terms.
+func TestTooLongLeaseIsNotMistakenForAnotherCall(t *testing.T) {
+	const longest = wire03.MaxSeconds * 1000
+	h := &hasty{outcome: trace.Indeterminate, tags: map[keyAndLease]bool{}}
+	a := &adapter.Adapter{
+		New:    func() adapter.Client { return h },
+		Traits: func(any) trace.Traits { return trace.Traits{} },
+	}
+	calm, _ := scenario.Find("calm")
+	p := calm.Draw(&choice.Replay{}, a, short)
+	p.Ops, p.Rounds = 0, 5
+	p.Workload.LeaseMin, p.Workload.LeaseMax = longest, longest
+	p.Rates[fault.BadArgument] = choice.ProbOne / 2
+
+	tooLong := 0
+	for seed := range uint64(200) {
+		var src choice.Seeded
+		src.Reset(seed)
+		inDoubt := map[int16]bool{} // The first call for a key takes the longest lease, and may still write it.
+		c := cluster.New(a)
+		c.DisableChecks()
+		c.SetTrace(func(e *trace.Event) {
+			if e.Kind != trace.AcquireCalled {
+				return
+			}
+			if e.Lease > longest {
+				tooLong++
+				require.False(t, inDoubt[e.Key], "seed %d", seed)
+			}
+			inDoubt[e.Key] = true
+		})
+		for c.Reset(&p, &src); c.Step(); {
+		}
+	}
+	require.Positive(t, tooLong)
+}

@@ -63,11 +63,14 @@ func (w *workload) retire(t tag) {
 	w.retired = append(w.retired, t)
 }
 
-// uniqueLease returns a lease for which tag t is neither in use nor retired. It searches upward from t.lease in
-// one-second steps, wrapping around at wire03.MaxSeconds.
+// isFree reports whether t is neither in use nor retired.
+func (w *workload) isFree(t tag) bool { return w.acquireOp(t) == 0 && !slices.Contains(w.retired, t) }
+
+// uniqueLease returns a lease for which tag t is free. It searches upward from t.lease in one-second steps, wrapping
+// around at wire03.MaxSeconds.
 func (w *workload) uniqueLease(t tag) uint32 {
 	for range wire03.MaxSeconds {
-		if w.acquireOp(t) == 0 && !slices.Contains(w.retired, t) {
+		if w.isFree(t) {
 			return t.lease
 		}
 		t.lease = t.lease%(wire03.MaxSeconds*1000) + 1000
