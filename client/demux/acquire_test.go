@@ -27,9 +27,9 @@ func TestWireWait(t *testing.T) {
 		{wait: 2001, delay: time.Second - 1, want: 3},
 		{wait: 2001, delay: time.Second, want: 2},
 		{wait: 1000, delay: 1500 * ms, want: 1},
-		{wait: 9000, deadline: 4503 * ms, want: 3},
-		{wait: 9000, deadline: 4503 * ms, delay: 1, want: 2},
-		{wait: maxMillis, deadline: 4503 * ms, want: 3},
+		{wait: 9000, deadline: 3337 * ms, want: 3},
+		{wait: 9000, deadline: 3337 * ms, delay: ms, want: 2},
+		{wait: maxMillis, deadline: 3337 * ms, want: 3},
 		{wait: maxMillis, deadline: 1002*time.Second + 500*ms, want: 1000},
 		{wait: maxMillis, deadline: 1002*time.Second + 499*ms, want: 999},
 		{wait: 9000, deadline: 400 * ms, want: 1},
@@ -137,7 +137,7 @@ func TestConnectTimeout(t *testing.T) {
 	h.wantIdle()
 
 	h.advance(1)
-	h.want("3 not-sent deadline", "1 not-sent deadline")
+	h.want("3 indeterminate deadline", "1 not-sent deadline")
 	h.wantIdle()
 	require.Equal(t, h.now+second, h.m.Deadline())
 }

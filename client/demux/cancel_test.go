@@ -2,26 +2,22 @@ package demux
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestIsInGrace(t *testing.T) {
-	m, err := New(Options{Addrs: []string{"a:1"}, CancelGrace: time.Second})
-	require.NoError(t, err)
-	step := func(in Input, want bool) {
-		t.Helper()
-		m.Step(0, &in)
-		require.Equal(t, want, m.IsInGrace())
+// A pile-up is 32 cancelled acquires, or half of MaxAcquires if that is less (rule cancel-grace).
+func TestPileUpSize(t *testing.T) {
+	for maxAcquires, size := range map[int]OpID{1: 1, 2: 1, 5: 3, 62: 31, 64: 32, 1024: 32} {
+		h := newHarness(t, Options{MaxAcquires: maxAcquires})
+		require.False(t, h.m.IsPaused())
+		h.connect()
+		for op := range size {
+			require.False(t, h.m.IsPaused(), "%d of %d", op, maxAcquires)
+			h.acquire(1+op, "k", 0)
+			h.wroteAll(1)
+			h.cancel(1 + op)
+		}
+		require.True(t, h.m.IsPaused(), maxAcquires)
 	}
-
-	step(Input{Kind: InputTick}, false)
-	step(Input{Kind: InputAcquire, Op: 1, Key: "k", Lease: 1000}, false)
-	step(Input{Kind: InputOpened, Gen: 1}, false)
-	step(Input{Kind: InputReceived, Gen: 1, Data: encode("challenge nonce")}, false)
-	step(Input{Kind: InputWrote, Gen: 1, N: m.current().length}, false)
-	step(Input{Kind: InputReceived, Gen: 1, Data: encode("not-found leader check")}, false)
-	step(Input{Kind: InputCancel, Op: 1}, true)
-	step(Input{Kind: InputReceived, Gen: 1, Data: encode("busy k, owner 1")}, false)
 }

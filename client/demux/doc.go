@@ -15,8 +15,8 @@
 //     [EffectWrite], "writing" until the matching [InputWrote], and "sent" if the transport accepted at least one of
 //     its bytes. It is "in flight" while writing or sent, and "settled" once its outcome is reported. Sending a
 //     request on a connection counts as one attempt.
-//   - A "kept waiter" is a sent acquire whose call has already returned. It stays in the table so that its reply can
-//     still be matched.
+//   - A "kept waiter" is an acquire in flight whose call has returned. It stays in the table so that its reply can
+//     still be matched. A "background release" is a caller's release that goes on after all its calls have returned.
 //   - A reply is "overdue" once it is later than expected, which triggers a leader check. It is "missing" once the
 //     client stops waiting for it, which closes the connection. In between, the connection is considered to be working
 //     as long as other replies keep arriving.

@@ -25,6 +25,7 @@ func (o Options) WithFixed() Options {
 	o.DialTimeout = cmp.Or(o.DialTimeout, 2*s)
 	o.DialTimeoutMax = cmp.Or(o.DialTimeoutMax, max(o.DialTimeout, 30*s))
 	o.WriteStall = cmp.Or(o.WriteStall, 5*s)
+	o.CancelGrace = cmp.Or(o.CancelGrace, 250*ms)
 	o.CloseGrace = cmp.Or(o.CloseGrace, s)
 	o.LaneTimeout = cmp.Or(o.LaneTimeout, 30*s)
 	o.DialSpacing = cmp.Or(o.DialSpacing, 5*ms)

@@ -93,12 +93,14 @@ func describe(e *Effect) string {
 		return fmt.Sprintf("write %d %s", e.Gen, describeWrite(e.Data))
 	case EffectClose:
 		return fmt.Sprintf("close %d %v", e.Gen, e.Reason)
+	case EffectEnded:
+		return fmt.Sprintf("ended %s %d %v", e.Key, e.Token, e.Outcome)
 	}
 	s := fmt.Sprintf("%d %v", e.Op, e.Outcome)
 	switch {
 	case e.Outcome == Granted:
 		s += fmt.Sprintf(" token %d lease %d", e.Token, e.Lease)
-	case e.Outcome == NotSent:
+	case e.Cause != CauseNone:
 		s += " " + e.Cause.String()
 	case e.Resent:
 		s += " resent"

@@ -40,14 +40,15 @@ func _() {
 	_ = x[EffectWrite-2]
 	_ = x[EffectClose-3]
 	_ = x[EffectComplete-4]
+	_ = x[EffectEnded-5]
 }
 
-const _EffectKind_name = "EffectNoneEffectDialEffectWriteEffectCloseEffectComplete"
+const _EffectKind_name = "EffectNoneEffectDialEffectWriteEffectCloseEffectCompleteEffectEnded"
 
-var _EffectKind_index = [...]uint8{0, 10, 20, 31, 42, 56}
+var _EffectKind_index = [...]uint8{0, 10, 20, 31, 42, 56, 67}
 
 func (i EffectKind) String() string {
-	if i < 0 || i > 4 {
+	if i < 0 || i > 5 {
 		return "EffectKind(" + strconv.FormatInt(int64(i), 10) + ")"
 	}
 	idx := uint64(i) - 0

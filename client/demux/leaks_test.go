@@ -15,12 +15,12 @@ func TestFindLeakNamesCorruption(t *testing.T) {
 			m.Step(0, &Input{Kind: InputAcquire, Op: op, Key: "k", Wait: 1, Lease: 1})
 			m.Step(0, &Input{Kind: InputRelease, Op: op + 1, Key: "k", Token: uint64(op)})
 		}
-		m.hold("k", 7, 1)
-		m.hold("k", 8, 1)
-		for _, op := range []OpID{3, 4} {
+		m.hold("k", 7, second)
+		m.hold("k", 8, second)
+		m.Step(0, &Input{Kind: InputRelease, Op: 9, Key: "k", Token: 7})
+		for _, op := range []OpID{3, 4} { // This frees one request's slot, and leaves a release without a call.
 			m.Step(0, &Input{Kind: InputCancel, Op: op})
 		}
-		m.Step(0, &Input{Kind: InputRelease, Op: 9, Key: "k", Token: 7})
 		return m
 	}
 	require.Nil(t, busy().FindLeak())
@@ -37,6 +37,7 @@ func TestFindLeakNamesCorruption(t *testing.T) {
 		"MaxHeld":                   func(m *Machine) { m.opts.MaxHeld = m.held.len() - 1 },
 		"MaxReleases":               func(m *Machine) { m.opts.MaxReleases = 1 },
 		"pending.heldCalls":         func(m *Machine) { m.pending.heldCalls-- },
+		"pending.background":        func(m *Machine) { m.pending.background++ },
 		"MaxAcquires":               func(m *Machine) { m.opts.MaxAcquires = m.pending.all.len(acquires) - 1 },
 		"MaxLane":                   func(m *Machine) { m.opts.MaxLane = -1 },
 	} {

@@ -63,7 +63,7 @@ func canonical(text string) string {
 // This is the only test that asserts the defaults. Others set the options that they rely on, or derive their bounds.
 func TestDefaultsAreAsDocumented(t *testing.T) {
 	documented := documentedDefaults(t)
-	defaults, _ := Options{CancelGrace: DefaultCancelGrace}.WithDefaults() // The only error is that it has no address.
+	defaults, _ := Options{}.WithDefaults() // The only error is that it has no address.
 	for _, options := range []any{defaults, defaults.Backoff} {
 		for field, v := range reflect.ValueOf(options).Fields() {
 			if !v.IsZero() && field.Name != "Backoff" {

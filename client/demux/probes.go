@@ -47,8 +47,8 @@ var (
 	probeNoResendIndeterminate        = probe.New("no-resend/indeterminate")
 	probeNoResendLateWrote            = probe.New("no-resend/late-wrote")
 	probeNotSentSettled               = probe.New("not-sent/settled")
-	probeCancelBetweenTries           = probe.New("cancel/between-tries")
 	probeCancelGraceAnswered          = probe.New("cancel-grace/answered")
+	probeCancelGracePileUp            = probe.New("cancel-grace/pile-up")
 	probeCancelGraceOver              = probe.New("cancel-grace/over")
 	probeOrphanQueued                 = probe.New("orphan/queued")
 	probeOrphanLateGrant              = probe.New("orphan/late-grant")
@@ -93,6 +93,7 @@ var (
 	probeOrderWriteFull               = probe.New("order/write-full")
 	probeOwnCapacityAcquires          = probe.New("own-capacity/acquires")
 	probeOwnCapacityReleases          = probe.New("own-capacity/releases")
+	probeOwnCapacityBackground        = probe.New("own-capacity/background")
 	probeOwnCapacityHeldSlot          = probe.New("own-capacity/held-slot")
 	probeHandshakeHeldBack            = probe.New("handshake/held-back")
 	probeHandshakeBeforeWrote         = probe.New("handshake/before-wrote")
@@ -103,10 +104,9 @@ var (
 	probeProvenAnswered               = probe.New("proven/answered")
 	probeClockBackwards               = probe.New("clock/backwards")
 	probeReleaseAgainQueued           = probe.New("release-again/queued")
-	probeReleaseAgainSpent            = probe.New("release-again/spent")
+	probeReleaseAgainOutlives         = probe.New("release-again/outlives")
 	probeResentNMarked                = probe.New("resent-n/marked")
 	probeOneReleaseJoined             = probe.New("one-release/joined")
-	probeOneReleaseCancelAlone        = probe.New("one-release/cancel-alone")
 	probeLaneEndQueued                = probe.New("lane-end/queued")
 	probeLaneEndCarried               = probe.New("lane-end/carried")
 	probeGrantWinsLateCancel          = probe.New("grant-wins/late-cancel")
@@ -121,11 +121,13 @@ var (
 	probeOneHintDialled               = probe.New("one-hint/dialled")
 	probeOneHintUnproven              = probe.New("one-hint/unproven")
 	probePacingWaits                  = probe.New("pacing/waits")
+	probePacingHurried                = probe.New("pacing/hurried")
 	probePacingCapped                 = probe.New("pacing/capped")
 	probeShutDownRelease              = probe.New("shut-down/release")
 	probeShutDownKept                 = probe.New("shut-down/kept")
 	probeShutDownDial                 = probe.New("shut-down/dial")
 	probeShutDownNextNode             = probe.New("shut-down/next-node")
+	probeShutDownExtended             = probe.New("shut-down/extended")
 	probeShutDownGrace                = probe.New("shut-down/grace")
 	probeShutDownLateRelease          = probe.New("shut-down/late-release")
 	probeShutDownLateRequest          = probe.New("shut-down/late-request")
@@ -213,8 +215,8 @@ func (m *Machine) countEnded(c *conn, reason Reason) {
 	}
 
 	// The "close-proves-nothing" rule is exercised only if a caller holds a grant with an unexpired lease.
-	for slot := m.held.order.head(heldSide); slot != 0; slot = m.held.order.next(slot) {
-		if m.held.grants.at(slot).expiry > m.now {
+	for g := range m.held.all {
+		if g.expiry > m.now {
 			m.count(probeCloseProvesNothingHeld)
 			return
 		}

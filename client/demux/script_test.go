@@ -150,10 +150,13 @@ func (s *script) format(e demux.Effect) string {
 	}
 
 	line := fmt.Sprintf("complete %d %v", e.Op, e.Outcome)
+	if e.Kind == demux.EffectEnded {
+		line = fmt.Sprintf("ended %s, token %d: %v", e.Key, e.Token, e.Outcome)
+	}
 	if e.Cause != demux.CauseNone {
 		line += " " + e.Cause.String()
 	}
-	if e.Token != 0 || e.Lease != 0 {
+	if e.Kind == demux.EffectComplete && (e.Token != 0 || e.Lease != 0) {
 		line += fmt.Sprintf(" token=%d lease=%d", e.Token, e.Lease)
 	}
 	if e.Attempts != 0 {

@@ -161,7 +161,7 @@ func TestReleasing(t *testing.T) {
 func TestAnsweredOrphanHasNoTimer(t *testing.T) {
 	m, err := New(smallOptions())
 	require.NoError(t, err)
-	m.lane.add(m, "k", 7)
+	m.lane.add(m, "k", 7, 0)
 	require.True(t, m.appendLane(&conn{gen: 1}))
 	require.NotEqual(t, Never, m.Deadline())
 
