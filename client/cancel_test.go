@@ -2,10 +2,12 @@ package client_test
 
 import (
 	"context"
+	"crypto/rand"
 	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -46,7 +48,7 @@ func cancelWithGrantOnItsWay(t *testing.T, c *client.Client) context.Context {
 	_, err := c.Do(ctx, "ledger", minute, func(context.Context, *client.Grant) error { panic("called") })
 	require.ErrorIs(t, err, client.ErrIndeterminate)
 	require.ErrorIs(t, err, context.Canceled)
-	require.LessOrEqual(t, time.Since(began), replyDelay)
+	require.Equal(t, time.Millisecond, time.Since(began))
 	return ctx
 }
 
@@ -77,7 +79,7 @@ func (c lateWriter) Write(data []byte) (int, error) {
 	return c.Conn.Write(data)
 }
 
-// The call returns when the write does, or when the reply shows that the request was sent, whichever is first.
+// The grant can arrive before or after the write returns.
 func TestGrantCancelledDuringWriteIsReleased(t *testing.T) {
 	for _, writeTakes := range []time.Duration{replyDelay / 2, 2 * replyDelay} {
 		withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, _ *client.Client) {
@@ -109,24 +111,108 @@ func TestGrantThatExpiresDuringWriteIsReleased(t *testing.T) {
 	})
 }
 
-// If the cancelled acquire stays queued, its connection is closed. A new acquire waits for that; a release does not.
+// A cancelled acquire delays nobody. The client withdraws it once it has been the only request for a while.
 func TestCancelledAcquireIsWithdrawn(t *testing.T) {
 	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
-		holder, other := acquire(t, c, "ledger"), acquire(t, c, "other")
+		holder := acquire(t, c, "ledger")
 		_, _, err := c.Acquire(cancelledAfter(time.Second), "ledger", minute)
 		require.ErrorIs(t, err, client.ErrIndeterminate)
+
+		time.Sleep(time.Second)
+		began := time.Now()
+		release(t, acquire(t, c, "other"), client.Released)
+		require.Zero(t, time.Since(began))
+
+		time.Sleep(defaults.Grace + defaults.CancelGrace - 1)
+		require.Equal(t, 1, c.Stats().Acquires)
+		time.Sleep(time.Nanosecond)
+		synctest.Wait()
+		require.Zero(t, c.Stats().Acquires)
+
+		release(t, holder, client.Released)
+		require.EqualValues(t, 2, s.Status().Granted)
+	})
+}
+
+// After a pile-up, a new acquire waits for the close; a release does not.
+func TestPileUpHoldsBackAcquires(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+		acquire(t, c, "held")
+		other := acquire(t, c, "ledger")
+		for range pileSize {
+			c.Acquire(cancelledAfter(time.Millisecond), "held", minute)
+		}
 
 		began := time.Now()
 		release(t, other, client.Released)
 		require.Zero(t, time.Since(began))
-		_, _, err = c.Acquire(timeout(t, time.Millisecond), "other", minute)
-		require.ErrorContains(t, err, "not sent: timed out: held back until node-0:1 answers a cancelled acquire")
-		acquire(t, c, "other")
+		_, _, err := c.Acquire(timeout(t, time.Millisecond), "ledger", minute)
+		require.EqualError(t, err, notSent+"timed out: held back until node-0:1 answers a cancelled acquire")
+		acquire(t, c, "ledger")
 		require.InDelta(t, defaults.CancelGrace, time.Since(began), float64(defaults.Backoff.Own.Base))
 		require.EqualValues(t, 2, c.Stats().Dials)
+	})
+}
 
-		release(t, holder, client.Released)
-		require.EqualValues(t, 3, s.Status().Granted)
+// inWorld runs test in a synctest bubble, with a one-node world and a connected client.
+func inWorld(t *testing.T, delay time.Duration, test func(t *testing.T, w *world, c *client.Client)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(clienttest.Options{}, delay)
+		defer w.stop()
+		c := w.connect(0)
+		defer closeAnyway(t, c)
+		test(t, w, c)
+	})
+}
+
+// lastFailure calls Do at the given interval until the given instant, with contexts that are cancelled after a second.
+// It returns the instant at which the last call that failed began.
+func lastFailure(w *world, c *client.Client, gap, until time.Duration, key func() string) time.Duration {
+	var last atomic.Int64
+	var callers sync.WaitGroup
+	for ; w.now() < until; time.Sleep(gap) {
+		callers.Go(func() {
+			began := w.now()
+			if _, err := c.Do(cancelledAfter(time.Second), key(), minute, nothing); err != nil {
+				last.Store(int64(began))
+			}
+		})
+	}
+	callers.Wait()
+	return time.Duration(last.Load())
+}
+
+// A key at 80% of its capacity is held for a while. Each cancelled acquire would then take the lock for a round trip,
+// so that later callers give up too, and the queue would take minutes to clear.
+func TestCancelledAcquiresFormNoConvoy(t *testing.T) {
+	const delay, held = 20 * time.Millisecond, 10 * time.Second
+	inWorld(t, delay, func(t *testing.T, w *world, c *client.Client) {
+		batch := w.connect(1)
+		defer batch.Close(background)
+		go batch.Do(background, "hot", minute, sleep(held))
+		require.Less(t, lastFailure(w, c, 2*delay*10/8, 3*held, func() string { return "hot" }), 2*held)
+	})
+}
+
+// Callers that all hang up before their replies are overdue must not keep the client on a dead connection.
+func TestCancelledAcquiresLeaveHalfOpenConnection(t *testing.T) {
+	inWorld(t, time.Millisecond, func(t *testing.T, w *world, c *client.Client) {
+		w.cut()
+		require.Less(t, lastFailure(w, c, 100*time.Millisecond, 20*time.Second, rand.Text), 5*time.Second)
+	})
+}
+
+// A crowd that shares a key is cancelled. Its queue is moving, so a close would cross a grant.
+func TestCancelledCrowdLeavesNoLock(t *testing.T) {
+	const crowd = 700
+	inWorld(t, 3*time.Millisecond, func(t *testing.T, w *world, c *client.Client) {
+		ctx := cancelledAfter(100 * time.Millisecond)
+		for range crowd {
+			go c.Do(ctx, "key", minute, nothing)
+		}
+		time.Sleep(10 * time.Second)
+		require.Zero(t, w.Status().Locks)
+		require.EqualValues(t, 1, c.Stats().Dials)
 	})
 }
 

@@ -128,6 +128,20 @@ func TestContextEndsBeforeDeadline(t *testing.T) {
 	})
 }
 
+// A deadline that has passed counts even if the clock has not moved since New, as in a synctest bubble.
+func TestDeadlinePassedAtNew(t *testing.T) {
+	one := func(o *client.Options) { o.MaxAcquires = 1 }
+	inBubble(t, one, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		s.Network.HoldReplies(true)
+		go c.Acquire(background, "key", minute)
+		synctest.Wait()
+
+		_, _, err := c.Acquire(skewed{background, time.Now()}, "other", minute)
+		require.ErrorIs(t, err, client.ErrFull)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+	})
+}
+
 func TestMutualExclusion(t *testing.T) {
 	inBubble(t, nil, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		inside := make([]int, 4)
@@ -303,7 +317,7 @@ func TestCloseEndsAllRequests(t *testing.T) {
 			})
 			callers.Go(func() {
 				time.Sleep(time.Second)
-				require.NoError(t, c.Close(context.Background()))
+				require.ErrorIs(t, c.Close(context.Background()), client.ErrUnreleased)
 			})
 		}
 		callers.Wait()
@@ -407,6 +421,20 @@ func TestGoneIsNotReportedAsLost(t *testing.T) {
 			require.EqualValues(t, 1, s.Status().NotFound)
 		})
 	})
+
+	t.Run("repeated after the client gave up", func(t *testing.T) {
+		inBubble(t, leaderOnly, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			g := acquire(t, c, "key")
+			s.Network.HoldReplies(true)
+			releaseInVain(t, g)
+			time.Sleep(time.Hour)
+			require.Zero(t, c.Stats().Releases)
+			s.Network.HoldReplies(false)
+
+			release(t, g, client.Gone)
+			require.EqualValues(t, 1, s.Status().Released)
+		})
+	})
 }
 
 // Concurrent releases agree however they interleave, even if the second starts after the reply has arrived but before
@@ -471,7 +499,7 @@ func TestTrace(t *testing.T) {
 	})
 	require.Equal(t, []string{"acquire held: held false", "acquire key: granted false", "release key: released false",
 		"acquire key: granted false", "release key: lost false", "acquire key: not-sent true",
-		"release held: not-sent true"}, log)
+		"release held: indeterminate true"}, log)
 }
 
 // No fmt verb reveals the secret, for any value that the API exposes.

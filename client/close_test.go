@@ -18,6 +18,8 @@ import (
 	"ticketing/client/clienttest"
 )
 
+const unreleased = "client: close: a lock was not released, so it may be held until its lease ends (1 in total): "
+
 // closeSoon calls Close in the background, and returns when it has begun. The channel gets its result.
 func closeSoon(c *client.Client) <-chan error {
 	closed := make(chan error, 1)
@@ -36,16 +38,16 @@ func preemptOnce(due *atomic.Bool) func(*client.Options) {
 }
 
 func TestFinishedCloseIgnoresContext(t *testing.T) {
-	for _, unreleased := range []bool{false, true} {
+	for _, isLeft := range []bool{false, true} {
 		inBubble(t, nil, func(t *testing.T, s *clienttest.Server, c *client.Client) {
-			if unreleased {
+			if isLeft {
 				g := acquire(t, c, "key")
 				s.SetLeader(-1)
 				go g.Release(background)
 				synctest.Wait()
 			}
 			result := c.Close(background)
-			require.Equal(t, unreleased, errors.Is(result, client.ErrUnreleased))
+			require.Equal(t, isLeft, errors.Is(result, client.ErrUnreleased))
 
 			for range 100 { // A select between two ready cases would fail every second time.
 				require.Equal(t, result, c.Close(canceled))
@@ -112,8 +114,7 @@ func TestCloseReportsDoThatTakesTooLong(t *testing.T) {
 				began := time.Now()
 				err := c.Close(background)
 				require.ErrorIs(t, err, client.ErrUnreleased)
-				require.EqualError(t, err, "client: close: a release did not finish, so its lock may be held until "+
-					"its lease ends (1 in total): a function passed to Do did not return within Options.CloseGrace")
+				require.EqualError(t, err, unreleased+"a function passed to Do did not return in time")
 				require.Equal(t, defaults.CloseGrace, time.Since(began))
 				return nil
 			})
@@ -124,12 +125,87 @@ func TestCloseReportsDoThatTakesTooLong(t *testing.T) {
 	}
 }
 
+// A later deadline extends the wait only for what can be counted on to end (rule shut-down).
+func TestCloseWithDeadline(t *testing.T) {
+	type fixture func(t *testing.T, s *clienttest.Server, c *client.Client)
+	holds := func(d time.Duration) fixture {
+		return func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+			g := acquire(t, c, "key")
+			time.AfterFunc(d, func() { g.Release(background) })
+		}
+	}
+	does := func(d time.Duration) fixture {
+		return func(_ *testing.T, _ *clienttest.Server, c *client.Client) {
+			go c.Do(background, "key", minute, sleep(d))
+		}
+	}
+	releases := func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		g := acquire(t, c, "key")
+		s.SetLeader(-1)
+		go g.Release(background)
+	}
+	queues := func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		acquire(t, start(t, s.ClientOptions()), "ledger")
+		go try(c, time.Minute)
+	}
+
+	const slowDo = "a function passed to Do did not return in time"
+	grace, limit, stall := defaults.CloseGrace, defaults.ConnectTimeout, defaults.CloseStall()
+	for name, tc := range map[string]struct {
+		fixture        fixture
+		deadline, took time.Duration
+		problem        string
+	}{
+		"grant released in time": {holds(grace - 1), time.Hour, grace - 1, ""},
+		"grant kept": {holds(grace + 1), time.Hour, grace,
+			"Release was not called in time for a grant from Acquire"},
+		"queued acquire":       {queues, time.Hour, grace, ""},
+		"Do within the limit":  {does(limit - 1), time.Hour, limit - 1, ""},
+		"Do beyond the limit":  {does(limit + 1), time.Hour, limit, slowDo},
+		"Do beyond a deadline": {does(limit), 3 * grace, 3*grace - stall, slowDo},
+		"near deadline":        {does(limit), grace + 1, grace, slowDo},
+		"release":              {releases, 3 * grace, 3*grace - stall, "node-0:1 says that there is no leader"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+				tc.fixture(t, s, c)
+				synctest.Wait()
+				began := time.Now()
+				if err := c.Close(timeout(t, tc.deadline)); tc.problem == "" {
+					require.NoError(t, err)
+				} else {
+					require.EqualError(t, err, unreleased+tc.problem)
+				}
+				require.Equal(t, tc.took, time.Since(began))
+				time.Sleep(limit)
+			})
+		})
+	}
+}
+
+// Close never releases a caller's grant, and reports it only while its lease may be running.
+func TestCloseLeavesGrantToItsHolder(t *testing.T) {
+	for _, left := range []time.Duration{0, defaults.CloseGrace, defaults.CloseGrace + 1} {
+		withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			acquire(t, c, "key")
+			time.Sleep(minute.Lease - left)
+			began := time.Now()
+			err := c.Close(background)
+			require.Equal(t, left > defaults.CloseGrace, errors.Is(err, client.ErrUnreleased), left)
+			require.Equal(t, min(left, defaults.CloseGrace), time.Since(began))
+			require.Equal(t, err != nil, c.Stats().Held == 1)
+			require.Zero(t, s.Status().Released)
+		})
+	}
+}
+
 // Close waits only for a Do whose lock is still to be released.
 func TestCloseDoesNotWaitInVain(t *testing.T) {
 	withDefaults(t, 1, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
-		acquire(t, c, "held")
+		holder := acquire(t, c, "held")
 		c.Do(background, "key", minute, nothing)
 		c.Do(background, "held", within(0), nothing)
+		release(t, holder, client.Released)
 		require.Panics(t, func() {
 			c.Do(background, "key", minute, func(context.Context, *client.Grant) error { panic("boom") })
 		})

@@ -18,7 +18,7 @@ import (
 
 // defaults holds the default options. Tests derive their bounds from it instead of repeating its values.
 // The only error is that it has no address.
-var defaults, _ = demux.Options{CancelGrace: demux.DefaultCancelGrace}.WithDefaults()
+var defaults, _ = demux.Options{}.WithDefaults()
 
 // backoffs returns the most time that the backoffs after n consecutive failures can take.
 func backoffs(b demux.Backoff, n int) (total time.Duration) {
@@ -191,7 +191,7 @@ func TestDefaultsConnectTimeout(t *testing.T) {
 
 		began := time.Now()
 		_, err := g.Release(background)
-		require.ErrorIs(t, err, client.ErrNotSent)
+		require.ErrorIs(t, err, client.ErrIndeterminate)
 		require.Equal(t, defaults.ConnectTimeout, time.Since(began))
 	})
 }

@@ -23,6 +23,11 @@ type job func(s *clienttest.Server, g *client.Grant)
 
 func work(d time.Duration) job { return func(*clienttest.Server, *client.Grant) { time.Sleep(d) } }
 
+// sleep returns a function for Do that ignores its context.
+func sleep(d time.Duration) func(context.Context, *client.Grant) error {
+	return func(context.Context, *client.Grant) error { time.Sleep(d); return nil }
+}
+
 func cutOff(s *clienttest.Server, _ *client.Grant)       { s.Network.HoldReplies(true) }
 func releaseEarly(_ *clienttest.Server, g *client.Grant) { g.Release(background) }
 
@@ -62,7 +67,10 @@ func TestDoReportsLostLock(t *testing.T) {
 		"quick, with a late release":   {0, []job{work(lease - time.Second), delayRelease}, client.Lost, false},
 		"just in time and cut off":     {0, []job{cutOff, work(lease - drift - 1)}, client.NotEnded, false},
 		"within the drift and cut off": {0, []job{cutOff, work(lease - drift)}, client.NotEnded, true},
-		"within the drift":             {0, []job{work(lease - drift)}, client.Released, false},
+		"within the drift":             {0, []job{work(lease - drift)}, client.Released, true},
+		"just in time":                 {0, []job{work(lease - drift - 1)}, client.Released, false},
+		"queued and just in time":      {lease, []job{work(lease*9/10 - drift - 1)}, client.Released, false},
+		"queued and told to stop":      {lease, []job{work(lease*9/10 - drift)}, client.Released, true},
 		"quick, but ended early":       {0, []job{steal}, client.Lost, true},
 		"released in time":             {0, []job{releaseEarly, work(2 * lease)}, client.Released, false},
 		"released in time and cut off": {0, []job{cutOff, releaseEarly, work(2 * lease)}, client.NotEnded, false},
@@ -127,25 +135,45 @@ func TestRetryCountsLeaseFromLastAttempt(t *testing.T) {
 	})
 }
 
-func TestFunctionsContextEndsWithLease(t *testing.T) {
-	withDefaults(t, 1, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
-		holder, granted := acquire(t, c, "job"), time.Now().Add(time.Second)
-		time.AfterFunc(time.Second, func() { holder.Release(background) })
+// The deadline allows for drift, and for the time that the acquire took, up to Grace and a tenth of the lease.
+func TestFunctionsContextEndsBeforeLease(t *testing.T) {
+	for _, tc := range []struct{ lease, queued, early time.Duration }{
+		{lease, 0, 0},
+		{lease, lease/10 - 1, lease/10 - 1},
+		{lease, lease/10 + 1, lease / 10},
+		{time.Hour, defaults.Grace - 1, defaults.Grace - 1},
+		{time.Hour, defaults.Grace + 1, defaults.Grace},
+	} {
+		withDefaults(t, 1, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+			holder, granted := acquire(t, c, "job"), time.Now().Add(tc.queued)
+			time.AfterFunc(tc.queued, func() { holder.Release(background) })
 
-		_, err := c.Do(background, "job", leased, func(ctx context.Context, _ *client.Grant) error {
-			deadline, _ := ctx.Deadline()
-			require.Equal(t, lease, deadline.Sub(granted))
-			child, cancel := context.WithCancel(ctx)
-			defer cancel()
-			<-child.Done()
-			require.Equal(t, lease, time.Since(granted))
-			require.Equal(t, client.ErrLeaseExpired, context.Cause(child))
-			time.Sleep(time.Second)
-			return ctx.Err()
+			o := client.AcquireOptions{Wait: time.Minute, Lease: tc.lease}
+			ending, err := c.Do(background, "job", o, func(ctx context.Context, _ *client.Grant) error {
+				child, cancel := context.WithCancel(ctx)
+				defer cancel()
+				<-child.Done()
+				require.Equal(t, tc.lease-tc.lease/1000-tc.early, time.Since(granted), "%+v", tc)
+				require.Equal(t, client.ErrLeaseExpired, context.Cause(child))
+				return ctx.Err()
+			})
+			require.Equal(t, client.Released, ending)
+			require.EqualError(t, err,
+				`client: do "job": the lease may have expired while the function ran: context deadline exceeded`)
 		})
-		require.EqualError(t, err,
-			`client: do "job": the lease may have expired while the function ran: context deadline exceeded`)
-	})
+	}
+}
+
+// Only the time at which the function returns counts, even if its caller's context ended its own context long before.
+func TestDoReportsOverrunAfterCallersContextEnded(t *testing.T) {
+	const stopAt = lease - lease/1000
+	for _, d := range []time.Duration{stopAt - 1, stopAt} {
+		withDefaults(t, 1, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+			ending, err := c.Do(timeout(t, time.Second), "job", leased, sleep(d))
+			require.Equal(t, client.Released, ending)
+			require.Equal(t, d == stopAt, errors.Is(err, client.ErrLeaseExpired))
+		})
+	}
 }
 
 // The context keeps the cause of whatever ended it first.

@@ -12,8 +12,8 @@
 //		return ledger.Write(ctx, g.Token(), change)
 //	})
 //
-// [Client.Do] acquires the lock, calls the function and releases the lock. To perform these steps separately, use
-// [Client.Acquire] and [Grant.Release]. All calls on a Client share one connection.
+// To take the steps of [Client.Do] separately, use [Client.Acquire] and [Grant.Release]. All calls on a Client share
+// one connection.
 //
 // # Outcomes
 //
@@ -22,7 +22,7 @@
 //	         no Grant, no err  the lock was held for the whole wait  retry later
 //	         ErrBusy           the service is at capacity            retry later; see Retry
 //	both     ErrNotSent        nothing was sent, nothing changed     retrying is safe; see Error.Reason
-//	         ErrIndeterminate  possibly sent, but no reply arrived   see below; retrying a release is safe
+//	         ErrIndeterminate  no reply arrived                      see Safety; a release goes on by itself
 //	Release  Released          the lock is free                      nothing
 //	         Lost, Gone        the lease had expired, or may have    check any work that was not fenced
 //	Do       ErrHeld           the lock was held for the whole wait  retry later
@@ -41,7 +41,7 @@
 //	Acquire, worst case        max(wait, ConnectTimeout) + 1s + Grace + ReplyStall, or ctx's deadline if earlier
 //	Release                    ConnectTimeout + Grace + ReplyStall (ReplyStallMax if other replies keep arriving)
 //	Do                         Acquire + the function + Release
-//	Close                      CloseGrace, including the wait for running Do calls
+//	Close                      CloseGrace, or up to ConnectTimeout if ctx has a later deadline
 //
 // For an acquire, Grace is extended by 0.1% of the wait. A transport that is slow to abort a write adds up to 50ms.
 //
@@ -58,22 +58,25 @@
 //
 //   - Send the fencing token, [Grant.Token], with every write, and have the resource reject any token lower than the
 //     highest it has seen. A paused process may believe it still holds a lock that has since passed to someone else.
-//     Checking a clock does not help, because the pause can come right after the check. The deadline that Do gives its
-//     function says when to stop, not that the lock is held until then: the lease began before the grant arrived.
-//   - After ErrIndeterminate, do not assume that you hold the lock, or that it is free. The protocol has no way to ask
-//     what happened to a request. You can acquire again but may have to wait for a lease to expire, so prefer short
-//     leases.
+//     No clock or deadline can prevent that, because the pause can come right after the check, and a grant can be slow
+//     to arrive.
+//   - After an acquire returns ErrIndeterminate, do not assume that you hold the lock, or that it is free. The
+//     protocol has no way to ask what happened to a request. You can acquire again but may have to wait for a lease to
+//     expire, so prefer short leases.
 //
 // # Cancelling
 //
-// A cancelled acquire does not wait for its reply, but the client releases a grant that arrives within
-// Options.CancelGrace. If Close is called during that time, the client waits up to Options.CloseGrace instead.
+// Pass on your own context. A cancelled acquire returns immediately but stays queued, and once granted, it delays the
+// lock's next holder by a round trip. Only closing the shared connection withdraws it, so the client does that in two
+// cases. In both, a grant that crosses the close stays held until its lease expires.
 //
-// If the acquire stays queued, the protocol can withdraw it only by closing the shared connection. New acquires wait
-// for the grace to end, the client's other queued acquires fail with ErrIndeterminate, and a grant that crosses the
-// close stays held until its lease expires. A client whose calls are all cancelled also never detects a broken node.
-// Where cancellation is routine, as with the contexts of HTTP requests, pass [context.WithoutCancel] with a timeout
-// instead. A deadline leaves the connection open.
+//   - Cancelled acquires have been the client's only requests for Grace plus CancelGrace. No call is affected.
+//   - They pile up: a cancellation leaves 32 unanswered, or half of MaxAcquires if that is less. New acquires then wait
+//     for up to CancelGrace. Unless one of the cancelled ones is answered by then, the client closes the connection,
+//     and its other queued acquires fail with ErrIndeterminate. Each client counts only its own, so many replicas can
+//     still build a long queue.
+//
+// A deadline closes the connection only if the request's write has been blocked for CancelGrace.
 //
 // # Implementation
 //

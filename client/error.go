@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ticketing/client/demux"
 )
@@ -18,8 +19,8 @@ var (
 	ErrBusy = errors.New("busy: the service or the queue for the key is full; try again later")
 	// ErrNotSent means that no byte of the request was sent, so it can never take effect.
 	ErrNotSent = errors.New("not sent")
-	// ErrIndeterminate means that the request may have reached the service, but no reply arrived. It may have taken
-	// effect, may take effect later, or may never do so.
+	// ErrIndeterminate means that no reply arrived for a request that may have reached the service, or for a release
+	// that the client is still trying to send. It may have taken effect, may take effect later, or may never do so.
 	ErrIndeterminate = errors.New("indeterminate, the lock may be held until its lease ends")
 	// ErrHeld means that the lock was still held when the wait expired. Only Do returns it; Acquire reports the same
 	// outcome as ok == false with a nil error.
@@ -33,8 +34,8 @@ var (
 	ErrFull = errors.New("too many pending requests")
 	// ErrClosed means that Close was called.
 	ErrClosed = errors.New("the client is closed")
-	// ErrAuthFailed means that a node rejected Options.Secret. If every node rejects the secret, waiting requests fail
-	// immediately. If only some do, requests keep waiting for a connection until they time out. The failure is not
+	// ErrAuthFailed means that a node rejected Options.Secret. If every node rejects the secret, waiting calls fail
+	// immediately. If only some do, calls keep waiting for a connection until they time out. The failure is not
 	// permanent: on the next request, the client tries again after a backoff.
 	ErrAuthFailed = errors.New("authentication failed")
 	// ErrNoLeader means that the service has no leader, or that the leader has changed.
@@ -50,9 +51,10 @@ var (
 // also the cause of the function's context at its deadline. Do wraps this error, so test for it with errors.Is.
 var ErrLeaseExpired = errors.New("the lease may have expired while the function ran")
 
-// ErrUnreleased means that [Client.Close] gave up on a release, either because no reply arrived or because a function
-// passed to [Client.Do] did not return in time. Close wraps this error, so test for it with errors.Is.
-var ErrUnreleased = errors.New("a release did not finish, so its lock may be held until its lease ends")
+// ErrUnreleased means that [Client.Close] may have left a lock held: a release got no reply, a function passed to
+// [Client.Do] did not return in time, or a grant from [Client.Acquire] was not released. A lease that had run out
+// before Close does not count, although a new leader may have restarted it. Test for this error with errors.Is.
+var ErrUnreleased = errors.New("a lock was not released, so it may be held until its lease ends")
 
 // An Error describes a failed acquire or release. With [errors.Is], it matches:
 //
@@ -71,7 +73,7 @@ type Error struct {
 	Addr    string // the address in Options.Addrs that Reason applies to, if any
 	Network error  // the underlying error from the transport or Options.Dial, if any
 
-	details string // human-readable explanation of Reason
+	details string // human-readable explanation of Reason, or of ErrHeld
 	waitErr error  // why the client stopped waiting; nil if the request failed first
 }
 
@@ -106,6 +108,16 @@ func (c *Client) newError(ctx context.Context, op, key string, r *result) *Error
 		e.waitErr = context.DeadlineExceeded
 	}
 	e.Reason = cmp.Or(e.Reason, ctx.Err(), context.DeadlineExceeded)
+	return e
+}
+
+// newHeldError builds Do's error for an acquire whose wait ended after the given time.
+func newHeldError(ctx context.Context, key string, wait, took time.Duration) *Error {
+	e := &Error{Op: "acquire", Key: key, Outcome: ErrHeld}
+	if _, ok := ctx.Deadline(); ok && took < wait-wait/1000 { // The service's clock may run 0.1% fast.
+		waited := took.Round(time.Second)
+		e.details = fmt.Sprintf("the context's deadline shortened the wait from %v to %v", wait, waited)
+	}
 	return e
 }
 

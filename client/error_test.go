@@ -24,9 +24,16 @@ import (
 
 // Common prefixes of error messages.
 const (
-	notSent       = `client: acquire "ledger": not sent: `
-	indeterminate = `client: acquire "ledger": indeterminate, the lock may be held until its lease ends: `
-	notReleased   = `client: release "ledger": not sent, the lock is held until its lease ends: `
+	notSent        = `client: acquire "ledger": not sent: `
+	indeterminate  = `client: acquire "ledger": indeterminate, the lock may be held until its lease ends: `
+	notReleased    = `client: release "ledger": not sent, the lock is held until its lease ends: `
+	releaseInDoubt = `client: release "ledger": indeterminate, the lock may be held until its lease ends: `
+)
+
+// Explanations that several tests expect.
+const (
+	noReplyDue = "no reply from node-0:1 was due yet, as the request may be queued"
+	withdrew   = "the client closed the connection to node-0:1 to withdraw cancelled acquires"
 )
 
 // nodeFailures pairs each misbehaviour of a node with the error that the caller should get.
@@ -213,14 +220,13 @@ var failures = []struct {
 			synctest.Wait()
 			return try(h.client, time.Minute)
 		}},
-	{indeterminate + "context canceled: node-0:1 has not answered", []error{client.ErrIndeterminate, context.Canceled},
+	{indeterminate + "context canceled: " + noReplyDue, []error{client.ErrIndeterminate, context.Canceled},
 		func(h *held) error {
 			ctx, cancel := context.WithCancel(background)
 			time.AfterFunc(time.Second, cancel)
 			return h.acquire(ctx)
 		}},
-	{indeterminate + "a request was cancelled, which closed the connection to node-0:1",
-		[]error{client.ErrIndeterminate, client.ErrConnection},
+	{indeterminate + withdrew, []error{client.ErrIndeterminate, client.ErrConnection},
 		func(h *held) error {
 			ctx, cancel := context.WithCancel(background)
 			go h.acquire(ctx)
@@ -252,13 +258,26 @@ var failures = []struct {
 			_, err := h.client.Do(background, "ledger", within(time.Second), nothing)
 			return err
 		}},
+	{`client: acquire "ledger": the lock was held for the whole wait: ` +
+		"the context's deadline shortened the wait from 1m0s to 3s", []error{client.ErrHeld},
+		func(h *held) error {
+			ctx, cancel := context.WithTimeout(background, 3500*time.Millisecond)
+			defer cancel()
+			_, err := h.client.Do(ctx, "ledger", minute, nothing)
+			return err
+		}},
+	{indeterminate + "timed out: " + noReplyDue, []error{client.ErrIndeterminate, context.DeadlineExceeded},
+		func(h *held) error {
+			ctx, cancel := context.WithTimeout(background, 500*time.Millisecond)
+			defer cancel()
+			return h.acquire(ctx)
+		}},
 	{notReleased + "the client is closed", []error{client.ErrNotSent, client.ErrClosed},
 		func(h *held) error { h.client.Close(background); return h.release(background) }},
-	{notReleased + "timed out: cannot connect to node-0:1: connection refused",
-		[]error{client.ErrNotSent, client.ErrConnection, context.DeadlineExceeded},
+	{releaseInDoubt + "timed out: cannot connect to node-0:1: connection refused",
+		[]error{client.ErrIndeterminate, client.ErrConnection, context.DeadlineExceeded},
 		func(h *held) error { h.server.Close(); return h.release(background) }},
-	{`client: release "ledger": indeterminate, the lock may be held until its lease ends: timed out`,
-		[]error{client.ErrIndeterminate, context.DeadlineExceeded},
+	{releaseInDoubt + "timed out", []error{client.ErrIndeterminate, context.DeadlineExceeded},
 		func(h *held) error {
 			h.server.Network.HoldReplies(true)
 			ctx, cancel := context.WithTimeout(background, time.Millisecond)

@@ -52,3 +52,10 @@ func (g *Grant) RewindWallClock(d time.Duration) {
 
 // Twin returns another Grant with g's key and token.
 func (g *Grant) Twin() *Grant { return &Grant{client: g.client, key: g.key, token: g.token} }
+
+// Releasing returns the number of grants that the I/O loop keeps for releases that have outlived a call. The loop must
+// be idle or finished.
+func (c *Client) Releasing() int {
+	c.Stats() // orders this read after the loop's writes
+	return len(c.loop.releasing)
+}

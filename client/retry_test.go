@@ -26,7 +26,7 @@ func TestRetry(t *testing.T) {
 		// The wait and the context also limit the retries.
 		ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 		defer cancel()
-		for _, wait := range []time.Duration{0, 10 * time.Millisecond, time.Hour} {
+		for _, wait := range []time.Duration{1, 10 * time.Millisecond, time.Hour} {
 			began := time.Now()
 			_, ok, err := client.Retry{}.Acquire(ctx, c, "key", within(wait))
 			require.False(t, ok)
@@ -44,6 +44,17 @@ func TestRetry(t *testing.T) {
 		})
 		require.ErrorIs(t, err, client.ErrBusy)
 		require.Equal(t, 1, calls)
+	})
+}
+
+// A zero wait means one second, as it does for a single acquire.
+func TestRetryWithZeroWait(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		s.SetFull(true)
+		began := time.Now()
+		_, _, err := client.Retry{}.Acquire(background, c, "key", within(0))
+		require.ErrorIs(t, err, client.ErrBusy)
+		require.Equal(t, time.Second, time.Since(began))
 	})
 }
 

@@ -4,10 +4,10 @@ import "ticketing/client/demux"
 
 // Stats is a snapshot of a client's gauges and counters.
 type Stats struct {
-	Acquires    int // pending acquires
-	Releases    int // pending releases
+	Acquires    int // pending acquires, including unanswered ones whose calls have returned
+	Releases    int // pending release calls, and releases that go on after their calls have returned
 	Held        int // unreleased grants that the client tracks; see Options.MaxHeld
-	Orphans     int // unclaimed grants the client is releasing on its own; almost always 0
+	Orphans     int // unclaimed grants the client is releasing on its own, as after a cancellation
 	Connections int // connections that are dialing, open or closing
 
 	// The remaining fields are totals since the client was created. They do not include calls made after shutdown
@@ -16,10 +16,10 @@ type Stats struct {
 	Granted       uint64 // acquires that were granted
 	TimedOut      uint64 // acquires whose wait expired while the lock was held
 	Busy          uint64 // acquires that the service rejected as busy
-	Released      uint64 // releases that freed a lock
-	NotFound      uint64 // releases of a grant that had already ended
+	Released      uint64 // release calls that freed a lock
+	NotFound      uint64 // release calls for a grant that had already ended
 	NotSent       uint64 // requests that failed before any byte was sent
-	Indeterminate uint64 // requests that may have been sent and got no reply
+	Indeterminate uint64 // calls that got no reply to a request that may have been sent, or may still be
 }
 
 // Stats returns a consistent snapshot of the client's statistics. After Close, it returns the final values. For a nil
@@ -42,7 +42,7 @@ func (l *loop) snapshot() Stats {
 	total := &l.outcomes
 	return Stats{
 		Acquires:      sizes.Acquires,
-		Releases:      sizes.Releases,
+		Releases:      sizes.Releases + sizes.Background,
 		Held:          sizes.Held,
 		Orphans:       sizes.Lane,
 		Connections:   len(l.conns),

@@ -200,6 +200,7 @@ func TestErrorsWithWriteInFlight(t *testing.T) {
 	change := func(o *client.Options) {
 		leaderOnly(o)
 		o.CancelGrace = time.Millisecond // ends before the slow write
+		o.MaxAcquires = 4                // Two cancelled acquires pile up.
 		dial := o.Dial
 		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			conn, err := dial(ctx, addr)
@@ -212,10 +213,10 @@ func TestErrorsWithWriteInFlight(t *testing.T) {
 			ctx, cancel := context.WithCancel(context.Background())
 			defer cancel()
 			go c.Acquire(ctx, "held", minute)
+			go c.Acquire(ctx, "held", minute)
 			synctest.Wait()
 			slow.Store(true)
-			end := cancel
-			want := "a request was cancelled, which closed the connection to node-0:1"
+			end, want := cancel, withdrew
 			if closed {
 				end = s.Close
 				want = "the connection to node-0:1 failed: the node closed it"
@@ -228,16 +229,25 @@ func TestErrorsWithWriteInFlight(t *testing.T) {
 			require.EqualError(t, try(c, time.Minute), indeterminate+want)
 		})
 	}
+}
 
-	// A cancellation closes the connection, and the call ends once the write returns.
-	inBubble(t, change, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+// A call that ends during a write blames the node for not reading only if the write carries the call's own request.
+func TestErrorsDuringWrite(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, _ *client.Client) {
+		var slow atomic.Bool
+		c := startWrapped(t, s, func(conn net.Conn) net.Conn { return slowWriter{conn, &slow} })
 		acquire(t, c, "ledger")
-		slow.Store(true)
-		ctx, cancel := context.WithCancel(context.Background())
-		time.AfterFunc(time.Millisecond, cancel)
-		_, _, err := c.Acquire(ctx, "ledger", minute)
-		require.EqualError(t, err,
-			indeterminate+"context canceled: a request was cancelled, which closed the connection to node-0:1")
+
+		var other sync.WaitGroup
+		other.Go(func() {
+			time.Sleep(time.Millisecond)
+			slow.Store(true)
+			_, _, err := c.Acquire(cancelledAfter(2*time.Millisecond), "ledger", minute)
+			require.EqualError(t, err, indeterminate+"context canceled: node-0:1 has not read a request")
+		})
+		_, _, err := c.Acquire(cancelledAfter(2*time.Millisecond), "ledger", minute)
+		require.EqualError(t, err, indeterminate+"context canceled: "+noReplyDue)
+		other.Wait()
 	})
 }
 

@@ -160,3 +160,17 @@ func TestRetryUsesWholeWait(t *testing.T) {
 		}
 	})
 }
+
+// Server.ClientOptions sets a Grace of 10s, which must not use up the deadline in a user's unit test.
+func TestDeadlineReservesATenth(t *testing.T) {
+	const s = time.Second
+	for deadline, want := range map[time.Duration]time.Duration{3 * s: 2 * s, 10 * s: 8 * s, 200 * s: 189 * s} {
+		withDefaults(t, 1, func(t *testing.T, srv *clienttest.Server, holder *client.Client) {
+			holder.Acquire(background, "key", client.AcquireOptions{Lease: time.Hour})
+			began := time.Now()
+			_, err := start(t, srv.ClientOptions()).Do(timeout(t, deadline), "key", within(time.Hour), nothing)
+			require.ErrorIs(t, err, client.ErrHeld)
+			require.Equal(t, want, time.Since(began))
+		})
+	}
+}

@@ -50,12 +50,13 @@ func TestServes(t *testing.T) {
 		addrs = append(addrs, addr)
 	}
 
-	c, err := client.New(client.Options{Addrs: addrs, Secret: "secret", Grace: time.Minute})
+	o := client.Options{Addrs: addrs, Secret: "secret", Grace: time.Minute, CloseGrace: time.Millisecond}
+	c, err := client.New(o)
 	require.NoError(t, err)
 	_, ok, err := c.Acquire(ctx, "key", client.AcquireOptions{Lease: time.Minute})
 	require.NoError(t, err)
 	require.True(t, ok)
-	require.NoError(t, c.Close(ctx))
+	require.ErrorIs(t, c.Close(ctx), client.ErrUnreleased)
 	wrong, err := net.Dial("tcp", addrs[0])
 	require.NoError(t, err)
 	defer wrong.Close()
@@ -167,14 +168,14 @@ func start(t *testing.T, args ...string) string {
 func acquireOnce(t *testing.T, o client.Options, args ...string) uint64 {
 	ctx := t.Context()
 	o.Addrs = []string{start(t, args...)}
-	o.Grace = time.Minute
+	o.Grace, o.CloseGrace = time.Minute, time.Millisecond
 	c, err := client.New(o)
 	require.NoError(t, err)
 	grant, ok, err := c.Acquire(ctx, "key", client.AcquireOptions{Lease: time.Minute})
 	require.NoError(t, err)
 	require.True(t, ok)
 
-	require.NoError(t, c.Close(ctx))
+	require.ErrorIs(t, c.Close(ctx), client.ErrUnreleased)
 	return grant.Token()
 }
 

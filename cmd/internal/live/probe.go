@@ -31,7 +31,10 @@ func checkReachable(ctx context.Context, o *Options) error {
 	}
 	defer probe.Close(ctx)
 
-	_, _, err = probe.Acquire(ctx, unusedKey(), client.AcquireOptions{Wait: time.Second, Lease: time.Second})
+	g, ok, err := probe.Acquire(ctx, unusedKey(), client.AcquireOptions{Wait: time.Second, Lease: time.Second})
+	if ok {
+		go g.Release(ctx) // Close waits for the release, but not for as long as the call would.
+	}
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)

@@ -1,0 +1,118 @@
+package client_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client"
+	"ticketing/client/clienttest"
+)
+
+// releaseInVain calls Release, which must return while its request goes on.
+func releaseInVain(t *testing.T, g *client.Grant) {
+	t.Helper()
+	_, err := g.Release(background)
+	require.ErrorIs(t, err, client.ErrIndeterminate)
+}
+
+// A later Release joins the request that outlived the first, or returns its result (rule one-release).
+func TestReleaseAgainReturnsResult(t *testing.T) {
+	for _, joins := range []bool{false, true} {
+		withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			g := acquire(t, c, "key")
+			s.SetLeader(-1)
+			releaseInVain(t, g)
+			releaseInVain(t, g)
+			stats := c.Stats()
+			require.Equal(t, 1, stats.Releases)
+			require.Zero(t, stats.Held)
+			require.EqualValues(t, 2, stats.Indeterminate)
+			require.Equal(t, 1, c.Releasing())
+
+			s.SetLeader(0)
+			if !joins {
+				time.Sleep(defaults.Backoff.NoLeader.Cap + 1)
+				require.Zero(t, s.Status().Locks)
+			}
+			release(t, g, client.Released)
+			require.Zero(t, s.Status().NotFound, "the release was sent twice")
+			require.Zero(t, c.Stats().Releases)
+			require.Zero(t, c.Releasing())
+			require.NoError(t, c.Close(background))
+		})
+	}
+}
+
+// Two calls that share one request are not a retry, so its N shows that the lease expired (rule resent-n).
+func TestReleaseAgainReportsLost(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		g := acquire(t, c, "key")
+		time.Sleep(2 * minute.Lease)
+		s.SetLeader(-1)
+		releaseInVain(t, g)
+		s.SetLeader(0)
+		release(t, g, client.Lost)
+	})
+}
+
+// A release outlasts its lease, which a new leader restarts. It does not go on forever, because a service that was
+// rebuilt may grant the same token to someone else (rule lane-end).
+func TestReleaseEndsWellAfterLease(t *testing.T) {
+	expiry := minute.Lease + defaults.LaneTimeout
+	for _, outage := range []time.Duration{expiry - defaults.Backoff.NoLeader.Cap - 1, expiry + 1} {
+		withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+			g, ends := acquire(t, c, "key"), time.Now().Add(outage)
+			s.SetLeader(-1)
+			releaseInVain(t, g)
+			time.Sleep(time.Until(ends))
+			require.Equal(t, outage < expiry, c.Stats().Releases == 1)
+
+			s.SetLeader(0)
+			time.Sleep(24 * time.Hour)
+			require.Equal(t, outage < expiry, s.Status().Released == 1)
+			require.Zero(t, s.Status().NotFound)
+			require.Zero(t, c.Releasing())
+			require.NoError(t, c.Close(background))
+		})
+	}
+}
+
+func TestCloseEndsBackgroundRelease(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		g := acquire(t, c, "key")
+		s.SetLeader(-1)
+		releaseInVain(t, g)
+		require.ErrorIs(t, c.Close(background), client.ErrUnreleased)
+		require.Zero(t, c.Stats().Releases)
+		require.Zero(t, c.Releasing())
+	})
+}
+
+// A release keeps dialing throughout an outage. The first call afterward does not pay for that (rule pacing).
+func TestFirstCallAfterLongOutage(t *testing.T) {
+	for name, tc := range map[string]struct {
+		route host
+		delay time.Duration
+	}{
+		"refused secret": {refusesSecret, defaults.Backoff.Auth.Base},
+		"dropped dials":  {dropsPackets, defaults.DialTimeout + defaults.Backoff.Lost.Base},
+	} {
+		for extra := time.Duration(0); extra < time.Minute; extra += 7 * time.Second {
+			inWorld(t, 0, func(t *testing.T, w *world, c *client.Client) {
+				g, _, _ := c.Acquire(background, "job", client.AcquireOptions{Lease: time.Hour})
+				w.divert(tc.route)
+				w.cut()()
+				releaseInVain(t, g)
+				time.Sleep(5*time.Minute + extra)
+
+				w.divert(nil)
+				began := time.Now()
+				release(t, acquire(t, c, "next"), client.Released)
+				require.LessOrEqual(t, time.Since(began), tc.delay, name)
+				require.Zero(t, w.Status().Locks, name)
+			})
+		}
+	}
+}
