@@ -64,7 +64,7 @@ const (
 	ReleaseCalled // release-called
 	// A caller cancels Op.
 	CancelCalled // cancel-called
-	// Close is called for the first time.
+	// Close is called for the first time. Sets Deadline.
 	CloseCalled // close-called
 	// Close is called again.
 	CloseRepeated // close-repeated

@@ -104,6 +104,9 @@ func (e *Event) callSentence() string {
 	case CancelCalled:
 		return caller + " cancels its " + PartText(e.Op)
 	case CloseCalled:
+		if e.Deadline > 0 {
+			return "Close is called on " + caller + ", deadline in " + Span(e.Deadline)
+		}
 		return "Close is called on " + caller
 	case CloseRepeated:
 		return "Close is called again on " + caller

@@ -99,9 +99,9 @@ type Traits struct {
 	// the leader takes this long to send every challenge. It is safe to underestimate this value. A client should
 	// declare more than the default only if its dial timeout grows between attempts.
 	SlowLeader Time
-	// CancelGrace is how long the client may wait for the reply to a cancelled acquire before it closes the connection.
-	// If the request is being written, the call may also take this long to return. It is safe to overestimate this
-	// value.
+	// CancelGrace is how long the client may keep a connection once cancelled acquires are its only requests. For this
+	// long after a cancellation, it may also close the connection on other callers, and a call whose request is being
+	// written need not return. It is safe to overestimate this value.
 	CancelGrace Time
 }
 

@@ -96,8 +96,8 @@ func checkMaybeSent(v *check.View) {
 	if call.MayBeSent() || mayShareRequest(v) || call.Reply.Kind != trace.Nothing {
 		return
 	}
-	if call.Release && call.Cancelled {
-		return // A cancelled release may still be sent in the background, so Indeterminate is accurate.
+	if call.Release {
+		return // The release may still be sent in the background, so Indeterminate is accurate.
 	}
 	// A client that works asynchronously may hand a request to an internal thread or buffer and be unable to take it
 	// back. Such a client may report Indeterminate whenever a connection was available, even if the trace shows no

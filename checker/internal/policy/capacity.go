@@ -96,7 +96,7 @@ func isOver(v View, release bool, limit int) bool {
 }
 
 // loadOf returns an upper bound on the core's releases if release is true, and on its acquires otherwise. It counts
-// both open calls and unanswered requests whose callers gave up.
+// open calls, and unanswered acquires whose callers gave up.
 func loadOf(v View, release bool) (load int) {
 	for _, call := range v.Calls {
 		if call.Release == release {
@@ -104,8 +104,7 @@ func loadOf(v View, release bool) (load int) {
 		}
 	}
 	for i := range v.Requests {
-		req := &v.Requests[i]
-		if req.Release == release && req.Abandoned && (!release || v.GrantOf(req.MatchKey).ReleaseCalled) {
+		if req := &v.Requests[i]; !release && !req.Release && req.Abandoned {
 			load++
 		}
 	}
@@ -140,6 +139,11 @@ func (r *reservations) add(v View) {
 	// ahead of the core's clock, and the reservation would last too long.
 	until := v.Request.WrittenAt.Add(v.Request.Lease)
 	r.grants = append(r.grants, reservation{facts.ReleaseOf(v.Event), until})
+}
+
+// has reports whether grant's reservation is definitely valid.
+func (r *reservations) has(grant facts.MatchKey) bool {
+	return facts.Any(r.grants, func(own *reservation) bool { return own.grant == grant })
 }
 
 // take consumes the reservation for the current Release call and reports whether it was definitely still valid.

@@ -38,17 +38,15 @@ func (k *Checks) findReasons(v View, conn *facts.Conn) {
 	}
 	allow(conn.Torn || e.Kind == trace.ConnEnded && v.Conn == conn, reason{backoff: lost})
 
-	// A caller withdraws its request. If a reply may be overdue, the trace does not show whether the core has noticed.
-	cancels := e.Kind == trace.CancelCalled && v.Call != nil && v.Call.WaitsOn(conn.ID) &&
-		(v.Call.Release || v.CancelGrace == 0)
-	withdraws := cancels || timer && k.graces.mayBeOver(v)
+	// The core withdraws cancelled acquires. If a reply may be overdue, the trace does not show whether it has noticed.
+	withdraws := timer && k.graces.mayBeOver(v)
 	allow(withdraws, reason{backoff: own, sparesNode: !k.recheck.wasLate})
-	allow(cancels && v.IsTimerDue() || withdraws && k.recheck.wasLate && !isOverdue(v, conn), reason{})
+	allow(withdraws && k.recheck.wasLate && !isOverdue(v, conn), reason{})
 
 	// A time limit passes.
 	allow(timer && mayExpireInWrite(v, conn), reason{})
 	allow(timer && mayHaveStalledWrite(v, conn), reason{backoff: lost, timeout: true})
-	silent := timer && mayHaveStalled(v, conn, k) || mayLeaveSilentNode(v, conn, k)
+	silent := (timer || isCall(e) && !conn.Admitted) && mayHaveStalled(v, conn, k) || mayLeaveSilentNode(v, conn, k)
 	allow(silent && !conn.Admitted, reason{backoff: lost, timeout: true, slowDial: true})
 	allow(silent && conn.Admitted, reason{backoff: own, timeout: true})
 }
@@ -86,7 +84,7 @@ func (k *Checks) knownReason(v View) reason {
 	return k.closing.reason
 }
 
-// isInUse reports whether a call, a request or an orphan certainly needs the current event's connection.
+// isInUse reports whether a call, a request or a release without a call certainly needs the current event's connection.
 func isInUse(v View, l *lane) bool {
 	return userOf(v) != nil || requestToDrain(v) != nil || l.due(v) != nil
 }
@@ -106,11 +104,8 @@ func checkClose(v View, k *Checks) {
 	switch user := userOf(v); {
 	case v.Shutdown.Called:
 		checkDrained(v, &k.lane)
-	case k.graces.firstCertain() != nil:
-		g := k.graces.firstCertain()
-		v.FailAll(rule.CancelGrace, rule.Causes.Set(), g.cancel,
-			"the acquire was cancelled only %s, and its reply may take %s", v.Ago(g.at),
-			check.Limit("CancelGrace", v.CancelGrace))
+	case k.graces.latestCertain() != nil:
+		v.FailAll(rule.CancelGrace, rule.Causes.Set(), k.graces.latestCertain().cancel, "%s", k.graces.text(v))
 	case !isInUse(v, &k.lane):
 	case v.Input.Conn == conn.ID:
 		v.Fail(rule.Causes, v.Input.EventRef, "%v does not justify closing the connection, and %s",

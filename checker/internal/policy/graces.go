@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"fmt"
 	"slices"
 
 	"ticketing/checker/internal/check"
@@ -11,71 +12,206 @@ import (
 	"ticketing/model/trace"
 )
 
+// pileMax is the number of unanswered cancelled acquires that count as a pile-up, unless MaxAcquires is small.
+const pileMax = 32
+
 // graces tracks the cancelled acquires that still await their replies on the current connection (rule cancel-grace).
-// The core must write no acquire meanwhile, and close the connection after CancelGrace. findReasons does not let it
-// close sooner.
+// The core must close the connection at the end of either wait, and findReasons does not let it close sooner.
 type graces struct {
-	open []grace
+	open   []grace
+	unused wait // the cancelled acquires are the core's only requests
+	pause  wait // they have piled up, so the core writes no acquire
 }
 
 type grace struct {
 	facts.MatchKey
-	at      facts.Moment
 	certain bool           // no timeout raced with the cancellation; after a timeout, the core ignores it
 	cancel  facts.EventRef `state:"report"`
 }
 
-func (k *graces) observe(v View) {
-	switch e, call := v.Event, v.Call; {
-	case v.CancelGrace == 0 || v.Shutdown.Called:
-	case e.Kind == trace.CloseCalled, v.GoesDown(e):
-		k.open = k.open[:0]
-	case e.Kind == trace.CancelCalled && call != nil && !call.Release && !call.Cancelled:
-		if conn := current(v); conn != nil && call.WaitsOn(conn.ID) {
-			v.Exercise(rule.CancelGrace)
-			k.open = append(k.open, grace{call.MatchKey, v.Now(), !mayHaveTimedOut(v, call), facts.RefTo(e)})
-		}
-	case v.IsAnswer(e):
-		k.open = slices.DeleteFunc(k.open, func(g grace) bool { return g.MatchKey == v.Request.MatchKey })
-	case e.Kind == trace.FrameWritten && e.Frame == wire.OpAcquire:
-		if g := k.firstCertain(); g != nil {
-			v.Fail(rule.CancelGrace, g.cancel, "an acquire that was cancelled %s is still unanswered, so the "+
-				"connection may be about to close", v.Ago(g.at))
-		}
-		k.open = k.open[:0] // The core has evidently ignored these cancellations.
+// A wait is a timer of the core that runs while some condition holds. The trace may leave a doubt about the condition.
+type wait struct {
+	may, must           bool
+	maySince, mustSince facts.Moment
+}
+
+// set records whether the condition may hold now, and whether it certainly does.
+func (w *wait) set(v View, may, must bool) {
+	if !w.may {
+		w.maySince = v.Now()
+	}
+	if !w.must {
+		w.mustSince = v.Now()
+	}
+	w.may, w.must = may, must
+}
+
+func (w *wait) mayBeOver(v View, span trace.Time) bool {
+	return w.may && v.MayHavePassed(w.maySince, span)
+}
+func (w *wait) isOver(v View, span trace.Time) bool { return w.must && v.HasPassed(w.mustSince, span) }
+
+func (w *wait) encode(e *facts.Encoder, span trace.Time) {
+	e.Flags(w.may, w.must)
+	if w.may {
+		e.Timer(w.maySince, span)
+	}
+	if w.must {
+		e.Timer(w.mustSince, span)
 	}
 }
 
-func (k *graces) firstCertain() *grace {
-	return facts.First(k.open, func(g *grace) bool { return g.certain })
+func (k *graces) observe(v View) {
+	switch e, call := v.Event, v.Call; {
+	case v.Shutdown.Called:
+	case e.Kind == trace.CloseCalled, v.GoesDown(e):
+		*k = graces{open: k.open[:0]}
+	case e.Kind == trace.AcquireCalled, e.Kind == trace.ReleaseCalled:
+		k.unused.must = false // The call may end before its step does.
+	case e.Kind == trace.CancelCalled && call != nil && !call.Release && !call.Cancelled:
+		if conn := current(v); conn != nil && call.WaitsOn(conn.ID) {
+			k.add(v, call)
+		}
+	case v.IsAnswer(e):
+		if g := facts.First(k.open, func(g *grace) bool { return g.MatchKey == v.Request.MatchKey }); g != nil {
+			k.pause.set(v, k.pause.may && !g.certain, false)
+			k.open = facts.Remove(k.open, g)
+		}
+	case e.Kind == trace.FrameWritten && e.Frame == wire.OpAcquire:
+		if k.pause.must {
+			v.Fail(rule.CancelGrace, k.latestCertain().cancel, "%s, so the connection may be about to close", k.text(v))
+		}
+		k.pause = wait{}
+	}
+}
+
+// add records the cancellation of call, whose request is in flight.
+func (k *graces) add(v View, call *facts.Call) {
+	v.Exercise(rule.CancelGrace)
+	certain := !mayHaveTimedOut(v, call)
+	k.open = append(k.open, grace{call.MatchKey, certain, facts.RefTo(v.Event)})
+	k.pause.set(v, k.pause.may || isPileUp(v, len(k.open)), k.pause.must || certain && isPileUp(v, k.countCertain()))
+}
+
+func isPileUp(v View, cancelled int) bool { return 2*cancelled >= min(2*pileMax, v.MaxAcquires) }
+
+func (k *graces) countCertain() (n int) {
+	for i := range k.open {
+		if k.open[i].certain {
+			n++
+		}
+	}
+	return n
+}
+
+// latestCertain returns the latest cancellation that the core has certainly handled, or nil.
+func (k *graces) latestCertain() *grace {
+	for i, g := range slices.Backward(k.open) {
+		if g.certain {
+			return &k.open[i]
+		}
+	}
+	return nil
+}
+
+// endStep records whether the cancelled acquires are the core's only requests.
+func (k *graces) endStep(v View, l *lane) {
+	conn := current(v)
+	if len(k.open) == 0 || conn == nil || len(v.Calls) > 0 || l.isBusy(v) {
+		k.unused = wait{}
+		return
+	}
+	var onConn, all int
+	for i := range v.Requests {
+		if req := &v.Requests[i]; !req.IsLeaderCheck() {
+			all++
+			if req.Conn == conn.ID {
+				onConn++
+			}
+		}
+	}
+	k.unused.set(v, onConn <= len(k.open), all == k.countCertain() && len(l.entries) == 0)
 }
 
 // mayHoldBack reports whether the core may delay call's request.
-func (k *graces) mayHoldBack(call *facts.Call) bool { return !call.Release && len(k.open) > 0 }
+func (k *graces) mayHoldBack(call *facts.Call) bool { return !call.Release && k.pause.may }
 
-// mayBeOver reports whether a cancelled acquire may have used up its grace.
+// mayBeOver reports whether the core may close the connection to withdraw its cancelled acquires.
 func (k *graces) mayBeOver(v View) bool {
-	return facts.Any(k.open, func(g *grace) bool { return v.MayHavePassed(g.at, v.CancelGrace) })
+	return k.pause.mayBeOver(v, v.CancelGrace) || k.unused.mayBeOver(v, v.Grace+v.CancelGrace)
 }
 
-// checkTimers reports a connection that outlasts a grace.
-func (k *graces) checkTimers(v View) {
-	isOver := func(g grace) bool { return v.HasPassed(g.at, v.CancelGrace) }
-	if g := k.firstCertain(); g != nil && isOver(*g) {
-		failKept(v, rule.CancelGrace, &g.cancel, "the cancelled acquire went unanswered "+v.Lasted(g.at),
-			check.Limit("CancelGrace", v.CancelGrace))
+// text describes how far the cancelled acquires are from closing their connection.
+func (k *graces) text(v View) string {
+	switch {
+	case k.pause.may:
+		return fmt.Sprintf("cancelled acquires piled up %s, and their replies may take %s",
+			v.Ago(k.pause.maySince), check.Limit("CancelGrace", v.CancelGrace))
+	case k.unused.may:
+		return fmt.Sprintf("cancelled acquires became the core's only requests %s, and their replies may take %s",
+			v.Ago(k.unused.maySince), unusedLimitText(v))
 	}
-	k.open = slices.DeleteFunc(k.open, isOver)
+	return fmt.Sprintf("the core closes for cancelled acquires only once they have been its only requests for %s, "+
+		"or have piled up; the number that is unanswered is %d", unusedLimitText(v), len(k.open))
 }
 
-func (k *graces) copyFrom(src *graces) { k.open = append(k.open[:0], src.open...) }
+func unusedLimitText(v View) string {
+	return check.Limit("Grace", v.Grace) + " + " + check.Limit("CancelGrace", v.CancelGrace)
+}
+
+// checkTimers reports a connection that outlasts either wait.
+func (k *graces) checkTimers(v View) {
+	switch {
+	case k.pause.isOver(v, v.CancelGrace):
+		failKept(v, rule.CancelGrace, &k.latestCertain().cancel, "a pile-up of cancelled acquires went unanswered "+
+			v.Lasted(k.pause.mustSince), check.Limit("CancelGrace", v.CancelGrace))
+	case k.unused.isOver(v, v.Grace+v.CancelGrace):
+		failKept(v, rule.CancelGrace, &k.latestCertain().cancel, "cancelled acquires were the core's only requests "+
+			v.Lasted(k.unused.mustSince), unusedLimitText(v))
+	}
+}
+
+func (k *graces) copyFrom(src *graces) {
+	*k = graces{open: append(k.open[:0], src.open...), unused: src.unused, pause: src.pause}
+}
 
 func (k *graces) encode(e *facts.Encoder, o *demux.Options) {
 	e.Uints(uint64(len(k.open)))
 	for i := range k.open {
-		g := &k.open[i]
-		e.MatchKey(g.MatchKey)
-		e.Flags(g.certain)
-		e.Timer(g.at, o.CancelGrace)
+		e.MatchKey(k.open[i].MatchKey)
+		e.Flags(k.open[i].certain)
 	}
+	k.unused.encode(e, o.Grace+o.CancelGrace)
+	k.pause.encode(e, o.CancelGrace)
+}
+
+// cancelledCall verifies that a cancelled call returns in the same step (rules cancel-grace, one-release).
+type cancelledCall struct {
+	op trace.OpID // the call that must return in this step, or 0
+}
+
+func (k *cancelledCall) observe(v View, l *lane) {
+	switch call := v.Call; {
+	case v.Event.Kind != trace.CancelCalled || call == nil:
+	case call.Release:
+		v.Exercise(rule.OneRelease)
+		// A core whose table of background releases is full ignores the cancellation, and so does one that has stopped.
+		if !l.mayOverflow(v) && !hasStopped(v) {
+			k.op = call.Op
+		}
+	case !awaitsWriteEnd(v, call) && !mayHaveTimedOut(v, call):
+		k.op = call.Op
+	}
+}
+
+func (k *cancelledCall) check(v View) {
+	if call := v.FindCall(k.op); call != nil {
+		broken := rule.CancelGrace
+		if call.Release {
+			broken = rule.OneRelease
+		}
+		v.Omit(broken, v.EventOf(&call.Cancel), call.Called,
+			"the %s should have returned immediately", v.CallText(call))
+	}
+	k.op = 0
 }

@@ -15,11 +15,12 @@ type pacing struct {
 	dialedAt facts.Moment
 
 	// These fields describe the pause after the latest connection, until the next dial.
-	since   facts.Moment
-	usual   pause
-	inClose trace.Time     // the longest pause once Close is called
-	backoff backoff        `state:"report"`
-	left    facts.EventRef `state:"report"` // the event that closed or ended the latest connection
+	since     facts.Moment
+	usual     pause
+	base      trace.Time     // the longest pause once Close or a call has cut it short
+	hurriedAt facts.Moment   // when a call cut it short
+	backoff   backoff        `state:"report"`
+	left      facts.EventRef `state:"report"` // the event that closed or ended the latest connection
 }
 
 // A pause bounds the time between the end of a connection and the next dial.
@@ -31,13 +32,16 @@ func (k *pacing) end(v View, kind backoff, bounds pause) {
 		bounds.least /= 2
 	}
 	k.since, k.left = v.Now(), facts.RefTo(v.Event)
-	k.backoff, k.usual, k.inClose = kind, bounds, backoffOf(v.Options, kind).Base
+	k.backoff, k.usual, k.base = kind, bounds, backoffOf(v.Options, kind).Base
 }
+
+// hurry cuts the pause to its Base.
+func (k *pacing) hurry(v View) { k.usual, k.hurriedAt = pause{most: k.base}, v.Now() }
 
 // current returns the pause that applies now.
 func (k *pacing) current(c *facts.Client) pause {
 	if c.Shutdown.Called {
-		return pause{most: k.inClose}
+		return pause{most: k.base}
 	}
 	return k.usual
 }
@@ -45,9 +49,9 @@ func (k *pacing) current(c *facts.Client) pause {
 // checkDial reports a dial that comes too early, or that the core has no use for.
 func (k *pacing) checkDial(v View, l *lane) {
 	switch least := k.current(&v.Client).least; {
-	case len(v.Calls) == 0 && len(l.orphans) == 0:
+	case len(v.Calls) == 0 && len(l.entries) == 0:
 		v.Fail(rule.Pacing, facts.RefOfKind(trace.OutcomeReached),
-			"all of the core's calls have ended, and it has no orphan to release")
+			"all of the core's calls have ended, and it has no release to finish")
 	case v.MostConns == 0: // The first dial need not wait.
 	case !v.MayHavePassed(k.dialedAt, v.DialSpacing):
 		v.Fail(rule.Pacing, facts.RefOfKind(trace.DialStarted), "the core last dialed %s, but must wait for %s",
@@ -64,7 +68,7 @@ func (k *pacing) checkDial(v View, l *lane) {
 // due returns when a core with something to send must dial. It may first wait for its old connections to end.
 func (k *pacing) due(c *facts.Client, o *demux.Options) facts.Moment {
 	due := facts.Later(k.since.Add(k.current(c).most), k.dialedAt.Add(o.DialSpacing))
-	return facts.Later(due, c.EndedAt)
+	return facts.Later(due, facts.Later(k.hurriedAt, c.EndedAt))
 }
 
 // checkTimers requires a disconnected core with something to send to dial once its backoff is over.
@@ -84,11 +88,11 @@ func (k *pacing) checkTimers(v View, l *lane) {
 			"the core had no connection and did not dial %s", idle())
 	}
 
-	// This check may run long after the dial was due, so test whether each orphan was still in the lane at that time.
-	for i := range l.orphans {
-		o := &l.orphans[i]
-		if o.required && !v.MayHavePassed(o.arrivedAt, v.LaneTimeout+v.Running-due.Running) {
-			l.omit(v, o, "the core did not dial to release it "+idle())
+	// This check may run long after the dial was due, so test whether the core still had each release at that time.
+	for i := range l.entries {
+		o := &l.entries[i]
+		if o.required && !v.MayHavePassed(o.earliest, v.LaneTimeout+v.Running-due.Running) && !o.hasCall(v) {
+			o.omit(v, "the core did not dial to release it "+idle())
 		}
 	}
 }
@@ -106,5 +110,5 @@ func (k *pacing) encode(e *facts.Encoder, o *demux.Options) {
 	e.Timer(k.dialedAt, o.DialSpacing)
 	e.Timer(k.due(e.Client, o), 0)
 	e.Timer(k.since, k.usual.least)
-	e.Timer(k.since, k.inClose)
+	e.Timer(k.since, k.base)
 }

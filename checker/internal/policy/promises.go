@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
@@ -14,7 +13,7 @@ type promises struct {
 	// grants holds the outstanding promises. The value is false if a faulty node gave the grant to two callers that
 	// both promised to release it. We cannot tell which promise a release ends, so Close may wait but does not have to.
 	grants facts.Table[bool]
-	// awaited is the release called in this step, if a promise was outstanding at the time.
+	// awaited is the release called in this step, if Close had to wait for a promise or a holder at the time.
 	awaited trace.OpID `state:"scratch"`
 }
 
@@ -23,25 +22,25 @@ func (k *promises) outstanding() *facts.Entry[bool] {
 	return facts.First(k.grants, func(g *facts.Entry[bool]) bool { return g.Value })
 }
 
-func (k *promises) observe(v View) {
+func (k *promises) observe(v View, l *leases) {
 	switch e, call := v.Event, v.Call; {
 	case e.Kind == trace.ReleaseCalled:
-		if k.outstanding() != nil {
+		if v.Shutdown.Called && (k.outstanding() != nil || l.held(v) != nil) {
 			k.awaited = e.Op
 		}
 		if e.Promised {
 			k.end(facts.ReleaseOf(e))
 		}
+	case v.IsAnswer(e) && v.Request.Release && !v.Conn.SawFatal():
+		k.end(v.Request.MatchKey)
 	case e.Kind != trace.OutcomeReached || call == nil:
 	case e.Outcome == trace.Granted && call.Promised:
 		isFirst := k.grants.Find(call.GrantKey(e.Token)) == nil
 		*k.grants.Add(call.GrantKey(e.Token)) = isFirst
-	case e.Outcome == trace.Released || e.Outcome == trace.NotFound:
-		k.end(call.MatchKey)
 	case e.Op == k.awaited && e.Cause == trace.CauseClosed && !hasStopped(v):
 		v.Fail(rule.ShutDown, call.Called,
-			"this call came while Close was waiting for a promised release; Close began %s, and must accept "+
-				"releases for %s", v.Ago(v.Shutdown.CalledAt), check.Limit("CloseGrace", v.CloseGrace))
+			"this call came while Close was waiting for a lock's holder; Close began %s, and its limit is %s",
+			v.Ago(v.Shutdown.CalledAt), drainLimitText(v))
 	}
 }
 

@@ -1,0 +1,120 @@
+package policy
+
+import (
+	"slices"
+
+	"ticketing/checker/internal/facts"
+	"ticketing/client/wire"
+	"ticketing/model/trace"
+)
+
+// leases tracks each lock from its grant until a release is answered or the lease is over. Close must wait for the
+// locks that callers hold, and report all that are left (rule shut-down). A release must outlast its lease (rule
+// release-again).
+type leases struct {
+	grants facts.Table[lease]
+
+	// forgotten is the latest end among the leases that the core may have stopped tracking because of MaxHeld. The core
+	// may assume that end for any grant that it does not know.
+	forgotten facts.Moment
+}
+
+type lease struct {
+	end   facts.Moment
+	held  bool // a caller holds the grant, and has not asked to release it
+	known bool // the core certainly knows of the lock
+}
+
+// observe processes the current event. It must run after capacity.observe.
+func (k *leases) observe(v View, r *reservations) {
+	switch e := v.Event; {
+	case v.Orphan != nil:
+		if o := v.Orphan; k.grants.Find(o.MatchKey) == nil {
+			// If a timer is due, the core may close the connection without reading the grant.
+			*k.grants.Add(o.MatchKey) = lease{end: v.Now().Add(o.Lease), known: mustRelease(v, o) && !v.IsTimerDue()}
+		}
+	case e.Kind == trace.OutcomeReached && e.Outcome == trace.Granted && v.Call != nil:
+		k.add(v, v.Call.GrantKey(e.Token), r)
+	case e.Kind == trace.ReleaseCalled:
+		if l := k.grants.Find(facts.ReleaseOf(e)); l != nil {
+			l.held, l.known = false, l.known || !v.Shutdown.Called
+		}
+	case v.IsAnswer(e) && (e.Frame == wire.OpReleased || e.Frame == wire.OpNotFound):
+		// A faulty node may have given the grant to another caller since the release began.
+		if l := k.grants.Find(v.Request.MatchKey); l != nil && !l.held {
+			l.known = false
+			if !v.Conn.SawFatal() {
+				k.grants.Delete(v.Request.MatchKey)
+			}
+		}
+	}
+}
+
+// add records that a caller received grant in the current event.
+func (k *leases) add(v View, grant facts.MatchKey, r *reservations) {
+	k.grants = slices.DeleteFunc(k.grants, func(g facts.Entry[lease]) bool { return g.Value.isOver(v) })
+	*k.grants.Add(grant) = lease{end: v.Now().Add(facts.Millis(v.Event.Lease)), held: true, known: true}
+	if r.has(grant) {
+		return
+	}
+	for i := range k.grants {
+		if l := &k.grants[i].Value; l.held {
+			l.known, k.forgotten = false, facts.Later(k.forgotten, l.end)
+		}
+	}
+}
+
+func (l *lease) isRunning(v View) bool { return !v.MayHavePassed(l.end, 0) }
+func (l *lease) isOver(v View) bool    { return v.HasPassed(l.end, 0) && v.Reading >= v.Highest }
+
+// endOf bounds the time at which the core takes grant's lease to end, if it is asked to release the grant now.
+func (k *leases) endOf(grant facts.MatchKey) (earliest, latest facts.Moment) {
+	switch l := k.grants.Find(grant); {
+	case l == nil || !l.held:
+		return facts.Moment{}, k.forgotten
+	case l.known:
+		return l.end, l.end
+	default:
+		return l.end, k.forgotten
+	}
+}
+
+// first returns a grant whose lease matches, or nil.
+func (k *leases) first(matches func(*lease) bool) *facts.Entry[lease] {
+	return facts.First(k.grants, func(g *facts.Entry[lease]) bool { return matches(&g.Value) })
+}
+
+// held returns a grant whose holder Close must wait for, or nil.
+func (k *leases) held(v View) *facts.Entry[lease] {
+	return k.first(func(l *lease) bool { return l.held && l.known && l.isRunning(v) })
+}
+
+// mayBeHeld reports whether Close may wait for a grant's holder.
+func (k *leases) mayBeHeld(v View) bool {
+	return k.first(func(l *lease) bool { return l.held && !l.isOver(v) }) != nil
+}
+
+// left returns a lock that Close must report, or nil.
+func (k *leases) left(v View) *facts.Entry[lease] {
+	return k.first(func(l *lease) bool { return l.known && l.isRunning(v) })
+}
+
+// mayBeLeft reports whether Close may report a lock because of its lease.
+func (k *leases) mayBeLeft(v View) bool {
+	forgotten := lease{end: k.forgotten}
+	return k.forgotten.Step != 0 && !forgotten.isOver(v) || k.first(func(l *lease) bool { return !l.isOver(v) }) != nil
+}
+
+func (k *leases) copyFrom(src *leases) {
+	k.grants, k.forgotten = append(k.grants[:0], src.grants...), src.forgotten
+}
+
+func (k *leases) encode(e *facts.Encoder) {
+	e.Timer(k.forgotten, 0)
+	e.Uints(uint64(len(k.grants)))
+	for _, g := range k.grants {
+		e.MatchKey(g.MatchKey)
+		e.Flags(g.Value.held, g.Value.known)
+		e.Timer(g.Value.end, 0)
+	}
+}
