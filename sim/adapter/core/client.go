@@ -142,8 +142,13 @@ func (c *Client) Findings() []*trace.Failure { return c.findings }
 // translate converts the core's effects to simulator effects, reusing buf.
 func (c *Client) translate(buf []adapter.Effect, effects []demux.Effect) []adapter.Effect {
 	buf = state.Resize(buf, len(effects))
+	n := 0
 	for i := range effects {
-		from, to := &effects[i], &buf[i]
+		from, to := &effects[i], &buf[n]
+		if from.Kind == demux.EffectEnded {
+			continue // No call returns, so the simulator has nothing to do.
+		}
+		n++
 		to.Kind = effectKindOf(from.Kind)
 		to.Outcome = OutcomeOf(from.Outcome)
 		to.Op = c.traceOp(from.Op)
@@ -168,7 +173,7 @@ func (c *Client) translate(buf []adapter.Effect, effects []demux.Effect) []adapt
 			to.Addr = c.addr(from.Addr)
 		}
 	}
-	return buf
+	return buf[:n]
 }
 
 // addr returns the ith configured address. It tolerates an out-of-range index, which a buggy core may produce.

@@ -3,8 +3,10 @@ package cluster
 import (
 	"cmp"
 
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/engine/choice"
 	"ticketing/sim/engine/clock"
 )
 
@@ -17,6 +19,8 @@ type attempts struct {
 	retries   int        // number of attempts after the first
 	between   bool       // an attempt has ended, and the next has not begun
 	cancelled bool       // the caller has cancelled the acquire
+	closes    bool       // the caller's next turn closes its client instead of cancelling
+	began     clock.Time // when the latest attempt began
 	deadline  clock.Time // see adapter.Input.Deadline
 }
 
@@ -33,6 +37,19 @@ func (w *workload) attemptEnded(c int, result *adapter.Effect) {
 	}
 	v.attempts.between = true
 	w.emitOutcome(c, v, result)
+	w.maybeCloseInPause(v)
+}
+
+// maybeCloseInPause may schedule a Close for the start of the pause after v's attempt. Pauses are so short that other
+// calls to Close seldom fall within one.
+func (w *workload) maybeCloseInPause(v *caller) {
+	if !w.p.Workload.ClosesInPause || !w.enabled(fault.CallerClose) || !w.mayClose() {
+		return
+	}
+	if w.chance("caller.close-in-pause", choice.ProbOne/4) {
+		v.attempts.closes = true
+		w.schedule(v, Window{Max: 8 * clock.Millisecond})
+	}
 }
 
 // attemptBegan starts the call for the next attempt of one of client c's acquires.
@@ -42,6 +59,7 @@ func (w *workload) attemptBegan(c int, attempt *adapter.Effect) {
 		breach("the client begins an attempt before the previous one ended, or makes too many")
 	}
 	v.attempts.retries++
+	v.attempts.began = w.queue.Now()
 	v.attempts.between, v.written = false, false
 	w.opsLeft = max(0, w.opsLeft-1)
 

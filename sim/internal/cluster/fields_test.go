@@ -75,6 +75,8 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 		rare.overdueOrphan()
 		rare.overdueCheck()
 		rare.racedGrant()
+		rare.cancelled("pile-up", true)
+		rare.cancelled("generations", false)
 
 		sample(swarm, seed)
 		sample(firstCall, seed)
@@ -116,6 +118,26 @@ func (r rareSampler) lostOrphan() {
 		lost = orphaned && (lost || e.Kind == trace.ConnEnded && e.Failed)
 	})
 	r.sampleWhen("a lost orphan", &p, &lost, func() { orphaned, lost = false, false })
+}
+
+// cancelled samples a rare state of a scope: the end of a step in which a caller cancelled an acquire. If returns is
+// set, the call has returned Indeterminate. Otherwise it is still waiting for a write on a closed connection.
+func (r rareSampler) cancelled(name string, returns bool) {
+	scope, _ := scenario.Find(name)
+	p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
+	p.Workload.CancelIn.Max = 2 * clock.Second // outlasts WriteStall
+	p.Instants = 64
+
+	var reached bool
+	r.c.SetTrace(func(e *trace.Event) {
+		switch e.Kind {
+		case trace.CancelCalled:
+			reached = !returns
+		case trace.OutcomeReached:
+			reached = returns && e.Outcome == trace.Indeterminate
+		}
+	})
+	r.sampleWhen("a cancellation in "+name, &p, &reached, func() { reached = false })
 }
 
 // racedGrant samples a rare state: a grant has come too late for its caller, and its release waits for a write.

@@ -117,6 +117,22 @@ type WorkloadParams struct {
 	// choice.ProbOne. Only this module's core accepts promises; see demux.Input.Promised.
 	Promises uint16
 
+	// CloseDeadline, if not 0, is the deadline of a client's first Close, measured from the call. Only this module's
+	// core accepts it; see demux.Input.Deadline.
+	CloseDeadline clock.Time
+
+	// CancelsOnClose makes callers cancel their pending acquires just before an early Close, as a program does on a
+	// signal. It has no effect unless fault.Cancel is enabled.
+	CancelsOnClose bool
+
+	// HoldsFromCall makes some callers hold their locks for about one lease, counted from the start of the acquire. A
+	// client can be sure of its lock only until then.
+	HoldsFromCall bool
+
+	// ClosesInPause makes some callers close their client between two attempts of a retry helper. It has no effect
+	// unless fault.CallerClose is enabled.
+	ClosesInPause bool
+
 	// Tags forces the workload to adjust leases so that every pending acquire has a unique (key, lease) pair. Normally
 	// this is done only for clients that cannot report which call produced a request. Scenarios that compare clients
 	// set Tags so that every client is given the same leases.

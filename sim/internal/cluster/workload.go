@@ -8,6 +8,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/engine/choice"
 	"ticketing/sim/engine/clock"
 	"ticketing/sim/engine/state"
 )
@@ -17,7 +18,7 @@ type callerState uint8
 
 const (
 	thinking      callerState = iota // start an acquire
-	acquiring                        // cancel the pending acquire, if a turn is scheduled
+	acquiring                        // cancel the pending acquire or close the client, if a turn is scheduled
 	holding                          // release or abandon the lock
 	releasing                        // cancel a pending release or start another, if a turn is scheduled
 	recovering                       // make the next recovery-phase call
@@ -186,8 +187,7 @@ func (w *workload) act(v *caller) {
 		w.maybeCancelLate(v)
 		w.startRound(v)
 	case acquiring:
-		v.attempts.cancelled = true
-		w.cancel(v, trace.PartAcquire, cmp.Or(v.cancelledBy, fault.Cancel))
+		w.interruptAcquire(v)
 	case holding:
 		w.maybeCancelLate(v)
 		w.endHold(v)
@@ -316,7 +316,7 @@ func (w *workload) beginAcquire(v *caller, wait, lease uint32) (*trace.Event, *a
 	v.state = acquiring
 	v.open |= 1 << trace.PartAcquire
 	v.returned, v.written, v.promised, v.cancelledBy = 0, false, false, fault.None
-	v.invalid, v.badLease, v.badWaitEnds, v.attempts = false, 0, 0, attempts{}
+	v.invalid, v.badLease, v.badWaitEnds, v.attempts = false, 0, 0, attempts{began: w.queue.Now()}
 
 	in := w.clients.newInput(adapter.Acquire)
 	in.Op = trace.OpOf(v.index, trace.PartAcquire)
@@ -345,6 +345,21 @@ func (w *workload) drawWaitAndLease() (wait, lease uint32) {
 		lease += uint32(uint64(w.choose("caller.lease", 4)) * uint64(p.LeaseMax-p.LeaseMin) / 3)
 	}
 	return max(wait, p.WaitsMin), lease
+}
+
+// interruptAcquire runs a turn of v during its acquire.
+func (w *workload) interruptAcquire(v *caller) {
+	if !v.attempts.closes {
+		w.cancelAcquire(v)
+	} else if !w.clients.all[v.client].closing {
+		w.closeClient(v.client, fault.CallerClose)
+	}
+}
+
+// cancelAcquire makes v cancel its pending acquire.
+func (w *workload) cancelAcquire(v *caller) {
+	v.attempts.cancelled = true
+	w.cancel(v, trace.PartAcquire, cmp.Or(v.cancelledBy, fault.Cancel))
 }
 
 // cancel makes v cancel the call identified by part. The trace attributes the cancellation to fault f.
@@ -562,11 +577,34 @@ func (w *workload) beginHold(v *caller, token uint64) {
 	case w.recovery.inProgress():
 		w.holdInRecovery(v, mayRelease)
 	case mayRelease:
-		w.schedule(v, w.p.Workload.Hold)
+		w.schedule(v, w.drawHold(v))
 	default:
 		w.endRound(v, w.p.Workload.Think)
 	}
 }
+
+// drawHold returns how long v holds the lock that it has just been granted.
+func (w *workload) drawHold(v *caller) Window {
+	p := &w.p.Workload
+	lease, took := clock.Time(v.lease)*clock.Millisecond, w.queue.Now()-v.attempts.began
+	left, margin := lease-took, lease/500 // Clients allow 0.1% for drift, so end on both sides of that.
+	if !p.HoldsFromCall || left < margin || left > holdFromCallMax {
+		return p.Hold
+	}
+
+	// After a quick acquire, it hardly matters whether a client counts from the call or from the grant.
+	prob := uint16(choice.ProbOne / 8)
+	if took > lease/10 {
+		prob *= 6
+	}
+	if !w.chance("caller.hold-from-call", prob) {
+		return p.Hold
+	}
+	return Window{Min: left - margin, Max: left + margin/2}
+}
+
+// holdFromCallMax keeps long leases from making a run outlast Params.QuiescentIn.
+const holdFromCallMax = 10 * clock.Second
 
 // releaseReturned handles the result of a release. When v's last pending release returns, the round ends. If
 // v.willRepeat is set, v releases the same lock again first.
@@ -679,9 +717,14 @@ func (w *workload) closeClient(c int, f fault.Fault) {
 		// closing. Otherwise we might simulate a stuck client for hours before reporting it.
 		w.expectWorkUntil(w.queue.Now() + 2*clock.Time(w.p.Workload.LeaseMax)*clock.Millisecond)
 	}
+	cancels := f != fault.None && w.p.Workload.CancelsOnClose && w.enabled(fault.Cancel)
 	for k := range w.perClient {
-		if v := w.of(c, k); v.isBetweenCalls() {
+		switch v := w.of(c, k); {
+		case v.isBetweenCalls():
 			w.stopCaller(v)
+		case cancels && v.state == acquiring && !v.attempts.cancelled:
+			w.queue.Clear(w.slotOf(v)) // The cancellation may also have been scheduled for later.
+			w.cancelAcquire(v)
 		}
 	}
 	// A recovery turn waits for every open client, so closing this client may let the next turn begin.
@@ -720,10 +763,12 @@ func (w *workload) stopCaller(v *caller) {
 
 // callClose calls Close on client c and emits an event of the given kind, attributed to fault f.
 func (w *workload) callClose(c int, kind trace.Kind, f fault.Fault) {
-	w.clients.begin(kind, c).Op = trace.CloseOp
+	e, in := w.clients.begin(kind, c), w.clients.newInput(adapter.Shutdown)
+	e.Op, in.Op = trace.CloseOp, trace.CloseOp
+	if deadline := w.p.Workload.CloseDeadline; deadline != 0 && kind == trace.CloseCalled {
+		e.Deadline, in.Deadline = deadline, w.deadlineIn(w.of(c, 0), deadline)
+	}
 	w.inject(f)
-
-	w.clients.newInput(adapter.Shutdown).Op = trace.CloseOp
 	w.clients.step(c)
 }
 

@@ -60,7 +60,7 @@ var (
 	orphanReleased = Milestone{"a client releases a grant no caller received", func(e *trace.Event) bool {
 		return e.Kind == trace.FrameWritten && e.Frame == wire.OpRelease && !e.LeaderCheck && e.Op == 0
 	}}
-	retriesExhausted = Milestone{"a release ends Indeterminate after several attempts", func(e *trace.Event) bool {
+	outlived = Milestone{"a release ends Indeterminate after several attempts", func(e *trace.Event) bool {
 		return indeterminate.Is(e) && e.Attempts > 1
 	}}
 	resent = Milestone{"a release is answered after several attempts", func(e *trace.Event) bool {

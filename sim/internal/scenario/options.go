@@ -5,7 +5,6 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/model/fault"
-	"ticketing/sim/engine/choice"
 )
 
 // Most runs randomize our client's options, because small tables and short timeouts let a short run reach every limit.
@@ -52,12 +51,6 @@ func stragglers(p *builder) {
 // they select the defaults.
 func completeOptions(p *builder) {
 	o := &p.Core
-
-	// For the core, a cancel grace of zero does not select the default that users get. Every seed with default options
-	// makes this draw. It exists so that shrinking can turn the grace off, and a replay file without it keeps its run.
-	if o.Grace == 0 && p.chooseRarely("scenario.default-cancel-grace", 2, choice.ProbOne) == 1 {
-		o.CancelGrace = demux.DefaultCancelGrace
-	}
 
 	// Dialing and completing the handshake takes up to five messages and a commit, and the client's clock may run fast.
 	if o.DialTimeout != 0 {

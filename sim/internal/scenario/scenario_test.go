@@ -234,7 +234,7 @@ func TestMixHasDefaultOptions(t *testing.T) {
 			o.OwnerBase, o.First, o.Jitter = 0, 0, 0 // the identity of the client
 			isLong := p.Ops >= 1024
 			runs[isLong]++
-			if reflect.DeepEqual(o, demux.Options{CancelGrace: demux.DefaultCancelGrace}) {
+			if reflect.DeepEqual(o, demux.Options{}) {
 				withDefaults[isLong]++
 			}
 			return runs[true] >= long.N(100, 400) &&

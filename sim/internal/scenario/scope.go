@@ -42,8 +42,8 @@ var Scopes = [...]Scenario{
 		Goal:  Goal{injected(fault.BadChallenge), dialed, granted},
 		About: "An unanswered dial; a late, split, missing or malformed challenge; a rejected secret; a follower."},
 	{Name: "reconnects", draw: reconnects,
-		Goal:  Goal{injected(fault.Reset), retriesExhausted, granted},
-		About: "One caller, a faulty handshake, growing backoffs, and enough resets to exhaust a release's attempts."},
+		Goal:  Goal{injected(fault.Reset), outlived, granted},
+		About: "One caller, a faulty handshake, growing backoffs, and resets that make a release outlive its call."},
 	{Name: "redirect", draw: redirect,
 		Goal:  Goal{redirected, granted},
 		About: "Three nodes that may redirect a client to each other, and two leader changes."},
@@ -59,6 +59,9 @@ var Scopes = [...]Scenario{
 	{Name: "cancel-grace", draw: cancelGrace,
 		Goal:  Goal{queued, indeterminate, orphanReleased},
 		About: "A cancelled acquire's reply arrives within its grace, after it or during Close; its write may be slow."},
+	{Name: "pile-up", draw: pileUp,
+		Goal:  Goal{queued, indeterminate, indeterminate, dialed, released},
+		About: "A cancellation fills half of the table, while another caller waits for the lock or is about to ask."},
 	{Name: "releases", draw: releases,
 		Goal:  Goal{injected(fault.JoinRelease), injected(fault.CancelRelease), injected(fault.DropReply), resent},
 		About: "Up to three calls share the release of one grant, and they are cancelled at any stage."},
@@ -82,7 +85,7 @@ var Scopes = [...]Scenario{
 		About: "A client with two callers and capacity for one orphan is closed at any moment; one connection reset."},
 	{Name: "drain", draw: drain,
 		Goal:  Goal{promised, closeCalled, injected(fault.BlackHole), dialed, released, closed},
-		About: "Close waits for a promised release, which may be late, cancelled, repeated or sent to a silent node."},
+		About: "Close has a deadline; a promised release may be late, cancelled, repeated or sent to a silent node."},
 
 	{Name: "four-faults-large", Large: true, draw: fourFaultsLarge, Goal: allFourFaults,
 		About: "Like four-faults, but with two clients, and the leader changes only after the first second."},
@@ -338,7 +341,7 @@ func deadlines(p *builder) {
 	p.Workload.LeaseMin = 1000
 	p.Workload.LeaseMax = 1000
 	p.Workload.WaitWithDeadline = 3000
-	p.Workload.Deadline = 2100 * ms // caps the wait at one second, or at two if a bug ignores the grace period
+	p.Workload.Deadline = 2100 * ms // caps the wait at one second, or at two if a bug leaves no time for the reply
 	p.Workload.CancelIn = window(2100*ms, 2110*ms)
 	p.Net.Cuts = 2
 	p.Net.StallMin = 2300 * ms // outlasts the deadline
@@ -360,15 +363,25 @@ func cancelGrace(p *builder) {
 	bounded(p, 2)
 	quickRedial(p)
 	onceAnyTime(p, fault.CloseClient)
-	p.Core.CancelGrace = 250 * ms // shorter than the wait
 
-	// A call can begin, and a lock can be released, before or after the end of a grace.
+	// A call can begin, and a lock can be released, before or after the end of a grace, which is shorter than the wait.
+	p.Workload.Think = window(0, 800*ms)
+	p.Workload.Hold = p.Workload.Think
+	p.Net.StallMin, p.Net.StallMax = 400*ms, 400*ms // outlasts CancelGrace
+	p.Rates[fault.Cancel] = enabled
+	p.Workload.Deadline = 100 * ms // can pass during a write that is more recent than CancelGrace
+	once(p, fault.StallWrote, fault.Deadline)
+}
+
+func pileUp(p *builder) {
+	bounded(p, 3)
+	quickRedial(p)
+	p.Core.MaxAcquires = 2
+
+	// A call can begin, and a lock can be released, before or after the end of the pause.
 	p.Workload.Think = window(0, 300*ms)
 	p.Workload.Hold = p.Workload.Think
-	p.Net.StallMin, p.Net.StallMax = 400*ms, 400*ms // outlasts the grace
-	p.Rates[fault.Cancel] = enabled
-	p.Workload.Deadline = 100 * ms // can pass during a write that is more recent than the grace
-	once(p, fault.StallWrote, fault.Deadline)
+	once(p, fault.Cancel)
 }
 
 func releases(p *builder) {
@@ -457,6 +470,8 @@ func drain(p *builder) {
 	quickRedial(p)
 	p.Nodes = 2
 	p.Core.Backoff.Lost = backoff(10, 400) // leaves time to fail over within CloseGrace
+	p.Core.ConnectTimeout = 2 * time.Second
+	p.Workload.CloseDeadline = 1600 * ms // extends the wait beyond the longest hold, but not for a whole failover
 	p.Rates[fault.CloseAgain] = enabled
 	once(p, fault.CallAfterClose, fault.ReleaseAgain, fault.CancelRelease)
 	once(p, fault.BlackHole, fault.NoChallenge, fault.DropReply)

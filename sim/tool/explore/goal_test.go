@@ -101,10 +101,10 @@ func TestRuleThatCannotFailStillCounts(t *testing.T) {
 	a := *core.Default
 	a.Traits = func(tuning any) trace.Traits {
 		traits := core.Traits(tuning)
-		traits.ShortestTimeout, traits.LongestTimeout = trace.Millisecond, trace.Millisecond
+		traits.ShortestTimeout, traits.LongestTimeout, traits.CancelGrace = trace.Millisecond, trace.Millisecond, 0
 		return traits
 	}
-	r, err := Run(&a, sim.Spec{Scenario: "replies", Checks: spec.Checks(rule.Stall.Set())}, Options{StatesMax: 2000})
+	r, err := Run(&a, sim.Spec{Scenario: "orphan", Checks: spec.Checks(rule.Stall.Set())}, Options{StatesMax: 2000})
 	require.NoError(t, err)
 	require.NotNil(t, r.Violation)
 	require.Equal(t, "stall", r.Violation.Property)
