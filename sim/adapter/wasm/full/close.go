@@ -21,6 +21,11 @@ func (n closeCall) String() string { return fmt.Sprintf("in Close call %d", int(
 // close closes the client, sometimes while another goroutine is using it, and checks that nothing is left afterward.
 func (p *process) close() {
 	defer p.closed()
+	ctx, wait, cancel := p.drawCloseDeadline()
+	defer cancel()
+	if !p.monitor.shutdown.began { // Any of several concurrent calls may be the one whose deadline counts.
+		p.closeWait = max(p.closeWait, wait)
+	}
 	if p.closeCalled.IsZero() {
 		p.closeCalled = time.Now()
 		stop := p.limitClose()
@@ -36,11 +41,14 @@ func (p *process) close() {
 		})
 	}
 	if !p.oneIn("patient-close", 4) {
-		impatient := p.drawContext(p.open)
-		stop := p.endAfter(impatient, oneOf(p, "close-for", time.Millisecond, 0, time.Millisecond, p.closeGrace/4))
+		impatient := p.drawContext(ctx)
+		stop := p.endAfter(impatient, oneOf(p, "close-for", time.Millisecond, 0, time.Millisecond, p.core.CloseGrace/4))
 		p.closeWith(impatient)
 		stop()
 		impatient.cancel()
+	}
+	if ctx != p.open {
+		p.closeWith(p.drawContext(ctx))
 	}
 
 	err := p.closeWith(context.Background())
@@ -51,15 +59,26 @@ func (p *process) close() {
 		fail(p.env, adapter.PropertyCloseLeak, "the client is not empty after Close", s)
 	}
 
-	done, cancel := context.WithCancel(context.Background())
-	cancel()
+	done, end := context.WithCancel(context.Background())
+	end()
 	again := p.client.Close(done)
 	if (again == nil) != (err == nil) || errors.Is(again, context.Canceled) {
 		p.fail("Close returns another result after the shutdown is complete", err, again)
 	}
 }
 
-// limitClose reports a shutdown that outlasts CloseGrace, until stop is called.
+// drawCloseDeadline returns a context for Close, which often has a deadline, and how long Close may then wait.
+func (p *process) drawCloseDeadline() (_ context.Context, wait time.Duration, _ context.CancelFunc) {
+	grace, connect := p.core.CloseGrace, p.core.ConnectTimeout
+	timeout := oneOf(p, "close-deadline", 0, 0, 0, grace/2, grace+grace/4, 2*grace, grace+connect/2, time.Hour)
+	if timeout == 0 {
+		return p.open, grace, func() {}
+	}
+	ctx, cancel := context.WithTimeout(p.open, timeout)
+	return ctx, closeWait(&p.core, timeout), cancel
+}
+
+// limitClose reports a shutdown that outlasts p.closeWait, until stop is called.
 //
 // The client needs a few short timers to end its connections, and the simulator can fire each of them late. We
 // therefore measure the excess with a longer chain of timers, which are just as late. We start over whenever the
@@ -68,20 +87,20 @@ func (p *process) limitClose() (stop func()) {
 	const tick, ticksMax = 50 * time.Millisecond, 10
 	var timer *time.Timer
 	ticks, last, stopped := 0, time.Now(), false
-	timer = time.AfterFunc(p.closeGrace, func() {
+	timer = time.AfterFunc(p.closeWait, func() {
 		heldUp := p.wasDelayedSince(last) || p.monitor.streamsClosing > 0
 		last = time.Now()
 		switch {
 		case stopped: // The timer had already fired when stop was called.
 		case heldUp:
 			ticks = 0
-			timer.Reset(p.closeGrace)
+			timer.Reset(p.closeWait)
 		case ticks < ticksMax:
 			ticks++
 			timer.Reset(tick)
 		default:
-			f := newFailure(adapter.PropertyReports, "Close takes longer than CloseGrace",
-				fmt.Sprintf("it was called %v ago, and CloseGrace is %v", time.Since(p.closeCalled), p.closeGrace))
+			f := newFailure(adapter.PropertyReports, "Close takes longer than CloseGrace or its deadline allows",
+				fmt.Sprintf("it was called %v ago, and may wait for %v", time.Since(p.closeCalled), p.closeWait))
 			f.Omission = true
 			p.env.Fail(f)
 		}
@@ -99,8 +118,8 @@ func (p *process) closeWith(ctx context.Context) error {
 	which := p.closes
 	wasDone := ctx.Err() != nil // Close must then ignore ctx.
 	isLate := p.expectBy(ctx)
+	p.monitor.shutdown.callers = append(p.monitor.shutdown.callers, closeCaller{ctx, wasDone})
 	err := p.client.Close(ctx)
-	p.refusing()
 	if isLate() && !wasDone {
 		p.fail("Close keeps waiting after its context is done", which)
 	}
@@ -124,11 +143,11 @@ func (p *process) checkShutdown(which closeCall, err error) {
 	switch {
 	case err != nil && !errors.Is(err, client.ErrUnreleased):
 		p.fail("Close returns an error that matches neither ErrUnreleased nor the error of its context", which, err)
-	case err == nil && p.monitor.abandoned:
+	case err == nil && p.monitor.shutdown.abandoned:
 		p.fail("Close does not say that a release was left undone", which)
-	case err != nil && !p.monitor.abandoned:
+	case err != nil && !p.monitor.shutdown.abandoned:
 		p.fail("Close reports a release as undone, although none is", which, err)
-	case p.isBodyRunning() && (err == nil || time.Since(p.closeCalled) < p.closeGrace):
+	case p.isBodyRunning() && (err == nil || time.Since(p.closeCalled) < p.core.CloseGrace):
 		p.fail("Close neither waits for the function of a Do nor reports it", which, err)
 	}
 	p.monitor.closed(which)

@@ -143,6 +143,7 @@ func (g *grant) release(ctx context.Context) trace.Outcome {
 	g.releases++
 	watch, stop := g.monitor.watch(g.id())
 	defer stop()
+	wasAnswered := g.monitor.ledger.replyTo(g.id()) != nil
 
 	// We usually let the callback return so that Do releases the lock. Sometimes we release the lock ourselves while
 	// the callback is still running.
@@ -154,13 +155,18 @@ func (g *grant) release(ctx context.Context) trace.Outcome {
 		ending, failure = g.releaseDirectly(ctx, watch)
 	}
 
-	switch {
+	switch reply := g.monitor.ledger.replyTo(g.id()); {
 	case ending == client.NotEnded:
+		if wasAnswered && ctx.Err() == nil {
+			g.fail("a release fails although an earlier one was answered", g.Grant, reply.Outcome)
+		}
 		return cmp.Or(failure, trace.Failed) // Neither Do nor a panic reports why a release failed.
 	case g.ending != client.NotEnded && ending != g.ending:
 		g.fail("releases of one grant end differently", g.ending, ending)
-	case ending == client.Lost && watch.result.Resent:
+	case ending == client.Lost && (watch.result.Resent || reply != nil && reply.Resent):
 		g.fail("a release that was sent twice reports Lost", g.Grant)
+	case reply != nil && (ending == client.Released) != (reply.Outcome == demux.Released):
+		g.fail("a release's Ending contradicts the reply", g.Grant, ending, reply.Outcome)
 	}
 
 	g.ending = ending

@@ -18,6 +18,9 @@ type leaseCheck struct {
 	stop  func() // stops the watch
 
 	deadline time.Time // of inner
+
+	// Do must tell its function to stop at some time in this range, even if the caller's context has ended before.
+	stopLeast, stopMost time.Time
 }
 
 // beginLease checks the context that Do passes to its function. Call it when the function begins.
@@ -25,18 +28,27 @@ func (a *acquire) beginLease(g *grant, inner context.Context) *leaseCheck {
 	k := &leaseCheck{acquire: a, grant: g, inner: inner}
 	k.watch, k.stop = a.monitor.watch(g.id())
 
-	// The grant reached Do after the core produced it, and before now.
-	least, most := a.result.at.Add(g.Lease()), time.Now().Add(g.Lease())
+	// The attempt began before it reached the core. The grant reached Do after the core produced it, and before now.
+	k.stopLeast, k.stopMost = k.stopAt(a.attempts.began, a.result.at), k.stopAt(a.attempts.reached, time.Now())
+	least, most := k.stopLeast, k.stopMost
 	if outer, ok := a.ctx.Deadline(); ok {
 		least, most = earlier(least, outer), earlier(most, outer)
 	}
 	var ok bool
 	if k.deadline, ok = inner.Deadline(); !ok || k.deadline.Before(least) || k.deadline.After(most) {
-		a.fail("the deadline of Do's function is not the end of the lease, or an earlier one of its caller",
-			fmt.Sprintf("the lease is %v, and the deadline is in %v (set: %t)", g.Lease(), time.Until(k.deadline), ok))
+		a.fail("the deadline of Do's function is neither the lease less its margin nor an earlier one of its caller",
+			fmt.Sprintf("the lease is %v, and the deadline is in %v (set: %t); expected %v to %v",
+				g.Lease(), time.Until(k.deadline), ok, time.Until(least), time.Until(most)))
 	}
 	k.checkContext()
 	return k
+}
+
+// stopAt returns the deadline that Do documents for an acquire that began and ended at the given times. The result
+// never decreases as either time increases.
+func (k *leaseCheck) stopAt(asked, arrived time.Time) time.Time {
+	lease := k.grant.Lease()
+	return arrived.Add(lease*999/1000 - min(arrived.Sub(asked), k.core.Grace, lease/10))
 }
 
 func earlier(a, b time.Time) time.Time {
@@ -85,9 +97,22 @@ func (k *leaseCheck) checkReturn(ending client.Ending, err, bodyErr error) {
 	}
 }
 
-// hasLasted reports whether the client knows that the lock was held until the function ended or released it. isKnown is
-// false if we cannot tell when the client read its clock, or which reply it saw.
+// hasLasted reports whether the function ended or released the lock before its deadline, and the client knows that the
+// lock was held until then. isKnown is false if we cannot tell when the client read its clock, or which reply it saw.
 func (k *leaseCheck) hasLasted(ending client.Ending) (lasted, isKnown bool) {
+	released := k.grant.releasedAt
+	if !released.Before(k.stopMost) {
+		return false, true
+	}
+	if k.wasDelayedSince(released) {
+		released = time.Now()
+	}
+	wasHeld, isKnown := k.wasHeld(ending)
+	return wasHeld, isKnown && (!wasHeld || released.Before(k.stopLeast))
+}
+
+// wasHeld is like hasLasted, but disregards the function's deadline.
+func (k *leaseCheck) wasHeld(ending client.Ending) (held, isKnown bool) {
 	if ending == client.Released {
 		return true, true
 	}
@@ -97,13 +122,14 @@ func (k *leaseCheck) hasLasted(ending client.Ending) (lasted, isKnown bool) {
 		elapsed := max(t.Sub(began), t.Round(0).Sub(began.Round(0))) // The wall clock can jump.
 		return 1000*elapsed < 999*k.grant.Lease()
 	}
-	lasted = isWithinLease(released) && (ending != client.Lost || !isWithinLease(w.firstReply))
+	held = isWithinLease(released) && (ending != client.Lost || !isWithinLease(w.firstReply))
 	sawOurReply := w.firstReply.Equal(w.lastReply) && w.firstReply.IsZero() == (ending == client.NotEnded)
-	return lasted, sawOurReply && began.Equal(k.attempts.reached) && !k.wasDelayedSince(released)
+	return held, sawOurReply && began.Equal(k.attempts.reached) && !k.wasDelayedSince(released)
 }
 
 func (k *leaseCheck) describe(ending client.Ending) string {
 	began := k.attempts.began
-	return fmt.Sprintf("the lease is %v; the function was done with the lock %v after its attempt began, and Do "+
-		"returns %v after %v", k.grant.Lease(), k.grant.releasedAt.Sub(began), ending, time.Since(began))
+	return fmt.Sprintf("the lease is %v; counted from the start of its attempt, the function had to stop after %v and "+
+		"was done with the lock after %v, and Do returns %v after %v",
+		k.grant.Lease(), k.stopMost.Sub(began), k.grant.releasedAt.Sub(began), ending, time.Since(began))
 }

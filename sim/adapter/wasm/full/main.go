@@ -3,9 +3,9 @@
 //	ticketsim sweep --client full
 //
 // Each workload call goes through Acquire or Do, either directly or via a Retry. The guest also draws the number of
-// tries, the cause of a context, how a Do callback ends, when the Trace hook panics, and when Stats is called. It also
-// ends contexts where the workload seldom does: in a Retry's pause, in a Do callback, and during Close. Most processes
-// log to stderr at Debug level.
+// tries, the cause of a context, how a Do callback ends, the deadline of Close, when the Trace hook panics, and when
+// Stats is called. It also ends contexts where the workload seldom does: in a Retry's pause, in a Do callback, and
+// during Close. Most processes log to stderr at Debug level.
 //
 // The simulator checks the client's external behavior as it does for any other client, and sees each attempt of a Retry
 // as a call of its own. This guest checks what the API's doc comments promise beyond that:
@@ -16,12 +16,14 @@
 //	acquire.go    callers receive the core's results, and invalid arguments are refused
 //	durations.go  each attempt requests its caller's lease and remaining wait, rounded up to whole seconds
 //	retry.go      Retry keeps to its tries, pauses and budget, and uses them up before it gives up
-//	grant.go      Do releases its lock and ends as its callback did; all releases of a grant agree
-//	lease.go      Do reports a lock that may have been lost, and its callback's context ends with the lease
+//	grant.go      Do releases its lock and ends as its callback did; all releases of a grant return its one reply
+//	lease.go      Do stops its callback before the lease ends, and reports an overrun or a possibly lost lock
 //	errors.go     an error matches one outcome, its reason, and the error and cause of its context
 //	trace.go      the Trace hook sees each request begin and end
 //	stats.go      Stats returns a consistent snapshot
-//	close.go      Close waits for Do, ends on time, reports abandoned releases and leaves nothing behind
+//	close.go      Close ends on time, returns the core's result and leaves nothing behind
+//	shutdown.go   Close waits for locks and releases for as long as CloseGrace and its deadline allow, and no longer
+//	locks.go      Close reports every lock that it leaves held and no other, even after twins
 //	tls.go        the client accepts a node's certificate if and only if it is valid for that node
 //
 // In addition, no resources may accumulate during a run, and no log record, error or printed Options may contain the
@@ -37,6 +39,8 @@
 //     further releases of the lock.
 //   - The distribution of a Retry's jitter. Only its bounds are checked here.
 //   - Calls to the client from within a Do callback, other than Release. Concurrent callers have the same effect.
+//   - That Close returns before its deadline. The simulator fires timers late, so we check only that the core's timer
+//     leaves a third of CloseGrace.
 package main
 
 import (
@@ -82,9 +86,9 @@ type process struct {
 	env     *guest.Env
 	client  *client.Client
 	monitor *monitor
+	core    demux.Options // the core's options, with defaults applied
 
-	accepting context.Context // cancelled by refusing, once any call to Close has returned
-	refusing  context.CancelFunc
+	accepting context.Context // cancelled once the shutdown has reached the core
 	open      context.Context // cancelled by closed, once the shutdown is complete
 	closed    context.CancelFunc
 
@@ -98,7 +102,7 @@ type process struct {
 	// bodies lists the grants whose Do callback is running and has not yet been told to return.
 	bodies []*grant
 
-	closeGrace  time.Duration // the client's CloseGrace option
+	closeWait   time.Duration // how long the shutdown may wait
 	closeCalled time.Time     // when Close was first called
 	closes      closeCall     // number of calls to Close
 }
@@ -108,12 +112,12 @@ func start(env *guest.Env) (*guest.Client, error) {
 	if err := json.Unmarshal(env.Tuning, &tuning); err != nil {
 		return nil, fmt.Errorf("this guest must be run with --client full: %w", err)
 	}
-	m := newMonitor(env)
-
-	p := &process{env: env, monitor: m}
+	p := &process{env: env}
+	m := newMonitor(env, &p.core)
+	p.monitor = m
 	p.open, p.closed = context.WithCancel(context.Background())
 	p.secretUnique = len(env.Secret) > 4 && !strings.Contains(strings.Join(env.Addrs, " "), env.Secret)
-	p.accepting, p.refusing = context.WithCancel(context.Background())
+	p.accepting, m.shutdown.onBegin = context.WithCancel(context.Background())
 	t := &transport{env: env, monitor: m, kernel: !p.oneIn("wrong-counts", 2)}
 	o := publicOptions(&tuning)
 	o.Addrs, o.Secret, o.Dial = env.Addrs, env.Secret, t.dial
@@ -135,7 +139,7 @@ func start(env *guest.Env) (*guest.Client, error) {
 	tune := func(core *demux.Options) {
 		setPrivateOptions(core, &tuning)
 		checkOptions(env, core, tuning)
-		p.closeGrace = core.CloseGrace
+		p.core, _ = core.WithDefaults()
 	}
 	clienttest.Hooks{Tune: tune, Step: m.step, Pause: p.yield}.Set(&o)
 

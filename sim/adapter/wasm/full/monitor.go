@@ -18,7 +18,11 @@ import (
 // A monitor watches the inputs and effects of a client's core to check that the I/O loop drives the core correctly. It
 // needs no locks because code in this package is never preempted.
 type monitor struct {
-	env *guest.Env
+	env     *guest.Env
+	options *demux.Options // the core's, with defaults applied
+
+	sizes    demux.Sizes // of the core after the latest step
+	deadline demux.Time  // of the core after the latest step
 
 	due     time.Time   // the core's deadline, or zero
 	alarm   *time.Timer // fires at due, as the I/O loop's timer should; the simulator may delay both
@@ -41,10 +45,10 @@ type monitor struct {
 	releases map[demux.OpID]grantID  // grants whose releases are pending in the core
 	granted  map[grantID]bool        // grants given to callers that have not yet received a release reply
 
-	opened    bool // a connection has opened
-	closing   bool // the core received InputClose
-	abandoned bool // the core ended Close with a nonzero Effect.Unreleased, which the policy checks verify
-	stats     statsLog
+	opened   bool // a connection has opened
+	shutdown shutdown
+	ledger   ledger
+	stats    statsLog
 }
 
 // A connState tracks one of the core's connections.
@@ -66,14 +70,16 @@ type grantID struct {
 type watch struct {
 	grant     grantID
 	onRequest func()       // called when a release reaches the core; may be nil
-	result    demux.Effect // the most recent result; zero if no release has completed
+	result    demux.Effect // the most recent result of a call; zero if none has completed
 
-	firstReply, lastReply time.Time // when a release first and last completed with a reply
+	firstReply, lastReply time.Time // when a release first and last got a reply, even after its call
 }
 
 // record notes the result of a release.
 func (w *watch) record(e *demux.Effect) {
-	w.result = *e
+	if e.Kind == demux.EffectComplete {
+		w.result = *e
+	}
 	if endsGrant(e.Outcome) {
 		w.lastReply = time.Now()
 		w.firstReply = cmp.Or(w.firstReply, w.lastReply)
@@ -92,9 +98,11 @@ type result struct {
 	closing     bool      // the core had received InputClose
 }
 
-func newMonitor(env *guest.Env) *monitor {
+func newMonitor(env *guest.Env, options *demux.Options) *monitor {
 	m := &monitor{
 		env:      env,
+		options:  options,
+		ledger:   ledger{options: options, locks: map[grantID]*lock{}},
 		conns:    map[demux.Generation]*connState{},
 		writes:   make([]uint32, 0, writesMax),
 		pieceMax: math.MaxInt,
@@ -114,13 +122,21 @@ func newMonitor(env *guest.Env) *monitor {
 // step is the client's step hook.
 func (m *monitor) step(core *demux.Machine, now demux.Time, in *demux.Input, effects []demux.Effect) {
 	m.checkTime(now, core.Deadline())
-	if problem := m.checkInput(in); problem != "" {
+	s := &step{now: now, in: in, effects: effects, before: m.sizes, timerDue: m.deadline <= now}
+	s.closing = m.shutdown.began
+	m.sizes, m.deadline = core.Sizes(), core.Deadline()
+
+	if problem := m.checkInput(s); problem != "" {
 		fail(m.env, adapter.PropertyIOLoop, problem, describeInput(in))
 	}
 	for i := range effects {
-		m.noteEffect(&effects[i])
+		m.noteEffect(s, &effects[i])
 	}
-	m.stats.step(core, effects, len(m.conns))
+	for _, id := range m.ledger.followLane(s, core) {
+		m.dropRelease(s, id)
+	}
+	m.checkShutdown(s)
+	m.stats.step(m.sizes, effects, len(m.conns))
 }
 
 // describeInput returns the fields of an input that the I/O loop is responsible for.
@@ -159,25 +175,22 @@ func (m *monitor) checkTime(now, next demux.Time) {
 }
 
 // checkInput records an input and describes how it violates the [demux.Core] contract. It returns "" for a valid input.
-func (m *monitor) checkInput(in *demux.Input) string {
+func (m *monitor) checkInput(s *step) string {
+	in := s.in
 	if in.Gen != 0 {
 		return m.checkConnInput(in)
 	}
 	switch in.Kind {
 	case demux.InputAcquire:
+		m.ledger.longest = max(m.ledger.longest, demux.Time(wholeSeconds(time.Duration(fromMillis(in.Lease)))))
 		if a := m.callOf(in); a != nil {
 			m.acquires[in.Op] = a
 			a.reachedCore(in)
 		}
 	case demux.InputClose:
-		m.closing = true
+		m.beginShutdown(s)
 	case demux.InputRelease:
-		m.releases[in.Op] = grantID{in.Key, in.Token}
-		for _, w := range m.watched {
-			if w.grant == m.releases[in.Op] && w.onRequest != nil {
-				w.onRequest()
-			}
-		}
+		m.beginRelease(s, grantID{in.Key, in.Token})
 	case demux.InputCancel:
 		if _, isRelease := m.releases[in.Op]; isRelease {
 			return "a release is aborted instead of continuing in the background"
@@ -222,7 +235,7 @@ func (m *monitor) checkConnInput(in *demux.Input) string {
 	return ""
 }
 
-func (m *monitor) noteEffect(e *demux.Effect) {
+func (m *monitor) noteEffect(s *step, e *demux.Effect) {
 	switch e.Kind {
 	case demux.EffectDial:
 		m.latest = &connState{}
@@ -238,25 +251,69 @@ func (m *monitor) noteEffect(e *demux.Effect) {
 			m.writes = append(m.writes, checksum(piece))
 		}
 	case demux.EffectComplete:
-		m.abandoned = m.abandoned || e.Unreleased > 0
 		if a := m.acquires[e.Op]; a != nil {
-			a.result = result{Effect: *e, at: time.Now(), contextDone: a.ctx.Err() != nil, closing: m.closing}
-			if e.Outcome == demux.Granted {
-				m.granted[grantID{a.key, e.Token}] = true
-			}
+			m.endAcquire(s, a, e)
 		}
-		if grant, ok := m.releases[e.Op]; ok {
-			if endsGrant(e.Outcome) {
-				delete(m.granted, grant)
-			}
-			for _, w := range m.watched {
-				if w.grant == grant {
-					w.record(e)
-				}
-			}
+		if id, ok := m.releases[e.Op]; ok {
+			m.endRelease(s, id, e)
 		}
 		delete(m.acquires, e.Op)
 		delete(m.releases, e.Op)
+	case demux.EffectEnded:
+		m.endRelease(s, grantID{e.Key, e.Token}, e)
+	}
+}
+
+// endAcquire records the core's result for a's latest attempt.
+func (m *monitor) endAcquire(s *step, a *acquire, e *demux.Effect) {
+	a.result = result{Effect: *e, at: time.Now(), contextDone: a.ctx.Err() != nil, closing: s.closing}
+	if e.Outcome == demux.Granted {
+		id := grantID{a.key, e.Token}
+		m.granted[id] = true
+		m.ledger.grant(s, id, e.Lease, a.method == clientDo || a.method == retryDo)
+	}
+}
+
+// beginRelease records that a release reached the core.
+func (m *monitor) beginRelease(s *step, id grantID) {
+	if reply := m.ledger.replyTo(id); reply != nil {
+		m.fail("a release is sent again after its reply", id, reply.Outcome)
+	}
+	m.releases[s.in.Op] = id
+	for _, w := range m.watched {
+		if w.grant == id && w.onRequest != nil {
+			w.onRequest()
+		}
+	}
+
+	// A shutdown that has stopped waiting refuses releases, and they do not change its result.
+	isRefusal := func(e demux.Effect) bool { return e.Op == s.in.Op && e.Cause == demux.CauseClosed }
+	if !slices.ContainsFunc(s.effects, isRefusal) {
+		m.ledger.release(s, id)
+		return
+	}
+	s.refused = s.in.Op
+	if s.timerDue { // The shutdown may also have accepted the release, and stopped in the same step.
+		m.ledger.lock(id).mayUntil = demux.Never
+	}
+}
+
+// endRelease records the result of a release call, or the end of a release that has outlived a call.
+func (m *monitor) endRelease(s *step, id grantID, e *demux.Effect) {
+	for _, w := range m.watched {
+		if w.grant == id {
+			w.record(e)
+		}
+	}
+	switch {
+	case endsGrant(e.Outcome):
+		delete(m.granted, id)
+		m.ledger.answer(s, id, e)
+	case e.GoesOn(), e.Kind == demux.EffectComplete && e.Op == s.refused:
+	case e.Cause == demux.CauseFull:
+		m.ledger.drop(s, id)
+	default:
+		m.dropRelease(s, id)
 	}
 }
 

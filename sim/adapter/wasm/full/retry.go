@@ -44,6 +44,9 @@ func (a *acquire) drawRetry() client.Retry {
 	return client.Retry{Tries: oneOf(a.process, "tries", 0, 0, 1, 2, 3, 12)}
 }
 
+// budget returns the time that a Retry has for all of its attempts and pauses.
+func (a *acquire) budget() time.Duration { return cmp.Or(a.options.Wait, time.Second) }
+
 // hasTriesLeft reports whether the Retry may make another attempt.
 func (a *acquire) hasTriesLeft() bool { return a.span.ended < cmp.Or(a.retry.Tries, defaultTries) }
 
@@ -64,15 +67,15 @@ func (a *acquire) attemptBegan() {
 	}
 
 	paused := fmt.Sprintf("attempt %d begins after a pause of %v, %v into a wait of %v",
-		a.span.ended+1, now.Sub(t.ended), now.Sub(a.called), a.options.Wait)
+		a.span.ended+1, now.Sub(t.ended), now.Sub(a.called), a.budget())
 	switch {
 	case !isRetryable(a.span.err):
 		a.fail("Retry repeats an acquire that was neither busy nor full", a.span.outcome, a.span.err)
 	case !a.hasTriesLeft():
 		a.fail("an acquire makes more tries than it may", paused)
-	case t.ended.Sub(t.first) >= a.options.Wait:
+	case t.ended.Sub(t.first) >= a.budget():
 		a.fail("Retry tries again after its wait is over", paused)
-	case now.Sub(t.ended) < a.backoff()/2 && now.Sub(a.called) < a.options.Wait && a.closeCalled.IsZero():
+	case now.Sub(t.ended) < a.backoff()/2 && now.Sub(a.called) < a.budget() && a.closeCalled.IsZero():
 		a.fail("Retry does not pause for long enough", paused)
 	}
 	a.endPause()
@@ -98,7 +101,7 @@ func (a *acquire) attemptEnded(err error) {
 	t.announced = true
 
 	// The pause also ends with the budget, once Close has taken effect, and with the context.
-	pause, cancel := context.WithTimeout(a.accepting, min(a.backoff()*3/2, time.Until(t.first.Add(a.options.Wait))))
+	pause, cancel := context.WithTimeout(a.accepting, min(a.backoff()*3/2, time.Until(t.first.Add(a.budget()))))
 	overruns, ignoresContext := a.expectBy(pause), a.expectBy(a.ctx)
 	keepContext := func() {}
 	if a.oneIn("end-in-pause", 4) {
@@ -122,7 +125,7 @@ func (a *acquire) endPause() {
 			fmt.Sprintf("it paused for %v after attempt %d, whose backoff is %v ± 50%%",
 				time.Since(t.ended), a.span.ended, a.backoff()),
 			fmt.Sprintf("it is now %v into a wait of %v; Close was called: %t",
-				time.Since(a.called), a.options.Wait, !a.closeCalled.IsZero()))
+				time.Since(a.called), a.budget(), !a.closeCalled.IsZero()))
 	}
 	t.pauseIsLate = nil
 }
@@ -148,10 +151,10 @@ func (a *acquire) checkLastAttempt(err error) {
 	isLast := err == a.span.err || a.span.err == nil && errors.Is(err, client.ErrHeld)
 	switch {
 	case !a.traced:
-	case inPause && time.Since(a.called) < a.options.Wait:
+	case inPause && time.Since(a.called) < a.budget():
 		if a.ctx.Err() == nil {
 			a.fail("Retry gives up although it has tries and time left", err, fmt.Sprintf(
-				"it made %d attempts in %v of a wait of %v", a.span.ended, time.Since(a.called), a.options.Wait))
+				"it made %d attempts in %v of a wait of %v", a.span.ended, time.Since(a.called), a.budget()))
 		} else {
 			a.checkContextError(a.ctx, err)
 		}

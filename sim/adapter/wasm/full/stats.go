@@ -16,9 +16,9 @@ type statsLog struct {
 }
 
 // step updates l after a step of the core, which left conns connections that have not ended.
-func (l *statsLog) step(core *demux.Machine, effects []demux.Effect, conns int) {
-	s, sizes := &l.current, core.Sizes()
-	s.Acquires, s.Releases, s.Held, s.Orphans = sizes.Acquires, sizes.Releases, sizes.Held, sizes.Lane
+func (l *statsLog) step(sizes demux.Sizes, effects []demux.Effect, conns int) {
+	s := &l.current
+	s.Acquires, s.Releases, s.Held, s.Orphans = sizes.Acquires, sizes.Releases+sizes.Background, sizes.Held, sizes.Lane
 	s.Connections = conns
 
 	totals := [demux.Closed + 1]*uint64{
@@ -28,7 +28,7 @@ func (l *statsLog) step(core *demux.Machine, effects []demux.Effect, conns int) 
 	for i := range effects {
 		if e := &effects[i]; e.Kind == demux.EffectDial {
 			s.Dials++
-		} else if total := totals[e.Outcome]; total != nil {
+		} else if total := totals[e.Outcome]; total != nil && e.Kind == demux.EffectComplete {
 			*total++
 		}
 	}
@@ -65,7 +65,8 @@ func (p *process) checkStats() client.Stats {
 		p.fail("Stats returns values that the client never had", got, l.current)
 	}
 	if least := begun - p.monitor.streamsEnded; got.Connections < least {
-		p.fail("Stats omits a connection that is dialing, open or closing", got, fmt.Sprint("expected at least ", least))
+		p.fail("Stats omits a connection that is dialing, open or closing", got,
+			fmt.Sprint("expected at least ", least))
 	}
 	return got
 }
