@@ -92,6 +92,7 @@ func record(t *testing.T, script string) *model.History {
 // Each adjustment to the history has a correct client that needs it, and faulty clients that try to hide behind it.
 func TestAdjustments(t *testing.T) {
 	const held, passes = "acquire A granted ", ""
+	const overtaken = "release write release write N not-found indeterminate "
 	for adjustment, scripts := range map[string]map[string]string{
 		"the client's own release": {
 			"acquire indeterminate A write R rival":    passes,
@@ -171,6 +172,12 @@ func TestAdjustments(t *testing.T) {
 
 			// Three separate requests, and the reply to the first arrives last.
 			held + "release write release write N not-found release write N not-found R released": passes,
+		},
+		"a reply to an earlier call's request": {
+			held + overtaken + "release write N R released":                 passes,
+			held + overtaken + "release write N N released":                 checker.NotFoundWhileHeld,
+			held + overtaken + "release write R R released":                 checker.NotFoundWhileHeld,
+			held + "... release write N not-found release write R released": checker.NotFoundThenReleased,
 		},
 		"an answer without a request": {
 			held + "release write R released rival release released":        passes,
