@@ -8,7 +8,8 @@ import (
 
 // promises tracks the grants that callers have promised to release, as client.Do does (rule shut-down). Close must wait
 // for each promise, accept releases in the meantime, and report a promise that was not kept in time. A promise ends
-// when its release is called, or when any other release of the grant gets a reply.
+// when its release is called, or when any caller's release of the grant gets a reply. The release of a forged copy, as
+// an orphan, does not end it.
 type promises struct {
 	// grants holds the outstanding promises. The value is false if a faulty node gave the grant to two callers that
 	// both promised to release it. We cannot tell which promise a release ends, so Close may wait but does not have to.
@@ -22,7 +23,7 @@ func (k *promises) outstanding() *facts.Entry[bool] {
 	return facts.First(k.grants, func(g *facts.Entry[bool]) bool { return g.Value })
 }
 
-func (k *promises) observe(v View, l *leases) {
+func (k *promises) observe(v View, l *leases, releases *lane) {
 	switch e, call := v.Event, v.Call; {
 	case e.Kind == trace.ReleaseCalled:
 		if v.Shutdown.Called && (k.outstanding() != nil || l.held(v) != nil) {
@@ -32,7 +33,9 @@ func (k *promises) observe(v View, l *leases) {
 			k.end(facts.ReleaseOf(e))
 		}
 	case v.IsAnswer(e) && v.Request.Release && !v.Conn.SawFatal():
-		k.end(v.Request.MatchKey)
+		if o := releases.find(v.Request.MatchKey); o == nil || o.called {
+			k.end(v.Request.MatchKey)
+		}
 	case e.Kind != trace.OutcomeReached || call == nil:
 	case e.Outcome == trace.Granted && call.Promised:
 		isFirst := k.grants.Find(call.GrantKey(e.Token)) == nil
