@@ -199,6 +199,28 @@ func TestCloseLeavesGrantToItsHolder(t *testing.T) {
 	}
 }
 
+func TestCloseReportsGrantBeyondMaxHeld(t *testing.T) {
+	for _, isLeft := range []bool{false, true} {
+		withDefaults(t, 1, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+			oldest := acquire(t, c, "oldest")
+			var others []*client.Grant
+			for i := range defaults.MaxHeld {
+				others = append(others, acquire(t, c, strconv.Itoa(i)))
+			}
+			for _, g := range others {
+				release(t, g, client.Released)
+			}
+
+			if isLeft {
+				require.ErrorIs(t, c.Close(background), client.ErrUnreleased)
+				return
+			}
+			release(t, oldest, client.Released)
+			require.NoError(t, c.Close(background))
+		})
+	}
+}
+
 // Close waits only for a Do whose lock is still to be released.
 func TestCloseDoesNotWaitInVain(t *testing.T) {
 	withDefaults(t, 1, func(t *testing.T, _ *clienttest.Server, c *client.Client) {

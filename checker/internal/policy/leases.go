@@ -20,9 +20,10 @@ type leases struct {
 }
 
 type lease struct {
-	end   facts.Moment
-	held  bool // a caller holds the grant, and has not asked to release it
-	known bool // the core certainly knows of the lock
+	end     facts.Moment
+	held    bool // a caller holds the grant, and has not asked to release it
+	tracked bool // MaxHeld has certainly left capacity for the grant, so Close must wait for its holder
+	known   bool // the core certainly knows of the lock
 }
 
 // observe processes the current event. It must run after capacity.observe.
@@ -40,26 +41,36 @@ func (k *leases) observe(v View, r *reservations) {
 			l.held, l.known = false, l.known || !v.Shutdown.Called
 		}
 	case v.IsAnswer(e) && (e.Frame == wire.OpReleased || e.Frame == wire.OpNotFound):
-		// A faulty node may have given the grant to another caller since the release began.
-		if l := k.grants.Find(v.Request.MatchKey); l != nil && !l.held {
-			l.known = false
-			if !v.Conn.SawFatal() {
-				k.grants.Delete(v.Request.MatchKey)
-			}
-		}
+		k.noteReply(v, v.Request.MatchKey)
+	}
+}
+
+// noteReply records that the current event answers a release of grant.
+func (k *leases) noteReply(v View, grant facts.MatchKey) {
+	switch l := k.grants.Find(grant); {
+	case l == nil:
+	case l.held:
+		// A faulty node has given the grant to another caller since the release began. Only a core that still tracks
+		// that caller's copy can tell the two apart.
+		l.known = l.tracked
+	case v.Conn.SawFatal():
+		l.known = false
+	default:
+		k.grants.Delete(grant)
 	}
 }
 
 // add records that a caller received grant in the current event.
 func (k *leases) add(v View, grant facts.MatchKey, r *reservations) {
 	k.grants = slices.DeleteFunc(k.grants, func(g facts.Entry[lease]) bool { return g.Value.isOver(v) })
-	*k.grants.Add(grant) = lease{end: v.Now().Add(facts.Millis(v.Event.Lease)), held: true, known: true}
+	end := v.Now().Add(facts.Millis(v.Event.Lease))
+	*k.grants.Add(grant) = lease{end: end, held: true, tracked: true, known: true}
 	if r.has(grant) {
 		return
 	}
 	for i := range k.grants {
 		if l := &k.grants[i].Value; l.held {
-			l.known, k.forgotten = false, facts.Later(k.forgotten, l.end)
+			l.tracked, k.forgotten = false, facts.Later(k.forgotten, l.end)
 		}
 	}
 }
@@ -72,7 +83,7 @@ func (k *leases) endOf(grant facts.MatchKey) (earliest, latest facts.Moment) {
 	switch l := k.grants.Find(grant); {
 	case l == nil || !l.held:
 		return facts.Moment{}, k.forgotten
-	case l.known:
+	case l.tracked:
 		return l.end, l.end
 	default:
 		return l.end, k.forgotten
@@ -86,7 +97,7 @@ func (k *leases) first(matches func(*lease) bool) *facts.Entry[lease] {
 
 // held returns a grant whose holder Close must wait for, or nil.
 func (k *leases) held(v View) *facts.Entry[lease] {
-	return k.first(func(l *lease) bool { return l.held && l.known && l.isRunning(v) })
+	return k.first(func(l *lease) bool { return l.held && l.tracked && l.isRunning(v) })
 }
 
 // mayBeHeld reports whether Close may wait for a grant's holder.
@@ -114,7 +125,7 @@ func (k *leases) encode(e *facts.Encoder) {
 	e.Uints(uint64(len(k.grants)))
 	for _, g := range k.grants {
 		e.MatchKey(g.MatchKey)
-		e.Flags(g.Value.held, g.Value.known)
+		e.Flags(g.Value.held, g.Value.tracked, g.Value.known)
 		e.Timer(g.Value.end, 0)
 	}
 }

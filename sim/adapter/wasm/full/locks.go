@@ -70,6 +70,7 @@ func (l *ledger) grant(s *step, id grantID, lease uint32, promised bool) {
 	k := l.lock(id)
 	l.grants++
 	k.grants++
+	k.mayUntil = max(k.mayUntil, k.heldUntil) // An earlier copy may have gone untracked, and have the longer lease.
 	k.number, k.heldUntil = l.grants, s.now+fromMillis(lease)
 	l.lastEnd = max(l.lastEnd, k.heldUntil)
 	if k.grants == 1 {
