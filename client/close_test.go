@@ -212,7 +212,7 @@ func TestCloseReportsGrantBeyondMaxHeld(t *testing.T) {
 			}
 
 			if isLeft {
-				require.ErrorIs(t, c.Close(background), client.ErrUnreleased)
+				require.EqualError(t, c.Close(background), unreleased+"no release of it was answered in time")
 				return
 			}
 			release(t, oldest, client.Released)

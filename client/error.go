@@ -52,8 +52,8 @@ var (
 var ErrLeaseExpired = errors.New("the lease may have expired while the function ran")
 
 // ErrUnreleased means that [Client.Close] may have left a lock held: a release got no reply, a function passed to
-// [Client.Do] did not return in time, or a grant from [Client.Acquire] was not released. A lease that had run out
-// before Close does not count, although a new leader may have restarted it. Test for this error with errors.Is.
+// [Client.Do] did not return in time, or a grant from [Client.Acquire] was not released. Such a grant counts only until
+// its lease runs out, although a new leader may restart the lease. Close wraps this error, so use errors.Is.
 var ErrUnreleased = errors.New("a lock was not released, so it may be held until its lease ends")
 
 // An Error describes a failed acquire or release. With [errors.Is], it matches:
@@ -125,7 +125,7 @@ func newHeldError(ctx context.Context, key string, wait, took time.Duration) *Er
 func (e *Error) Error() string {
 	s := fmt.Sprintf("client: %s %q: %v", e.Op, e.Key, e.Outcome)
 	if e.Op == "release" && e.Outcome == ErrNotSent {
-		s += ", the lock is held until its lease ends"
+		s += ", the lock may be held until its lease ends"
 	}
 	if e.waitErr == context.DeadlineExceeded {
 		s += ": timed out"

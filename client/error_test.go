@@ -26,7 +26,7 @@ import (
 const (
 	notSent        = `client: acquire "ledger": not sent: `
 	indeterminate  = `client: acquire "ledger": indeterminate, the lock may be held until its lease ends: `
-	notReleased    = `client: release "ledger": not sent, the lock is held until its lease ends: `
+	notReleased    = `client: release "ledger": not sent, the lock may be held until its lease ends: `
 	releaseInDoubt = `client: release "ledger": indeterminate, the lock may be held until its lease ends: `
 )
 
