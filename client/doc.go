@@ -72,9 +72,9 @@
 //
 //   - Cancelled acquires have been the client's only requests for Grace plus CancelGrace. No call is affected.
 //   - They pile up: a cancellation leaves 32 unanswered, or half of MaxAcquires if that is less. New acquires then wait
-//     for up to CancelGrace. Unless one of the cancelled ones is answered by then, the client closes the connection,
-//     and its other queued acquires fail with ErrIndeterminate. Each client counts only its own, so many replicas can
-//     still build a long queue.
+//     for up to CancelGrace. Unless one of the cancelled ones is answered by then, the client closes the connection.
+//     Its other queued acquires fail with ErrIndeterminate, and a release in flight may end as Gone. Each client counts
+//     only its own, so many replicas can still build a long queue.
 //
 // A deadline closes the connection only if the request's write has been blocked for CancelGrace.
 //

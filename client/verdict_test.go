@@ -182,9 +182,18 @@ func (v *verdict) judgeFunction(u *use) {
 	case u.finished-u.answered > k.lease*85/100:
 	case isTold:
 		v.fail("a function was stopped with much of its lease left", u)
+	case errors.Is(u.err, client.ErrLeaseExpired) && u.finished-u.began > k.lease*99/100 && v.losesReleaseReply(u):
+		// The acquire queued for so long that only the release's reply could have shown that the lock was still held.
 	case u.err != nil && u.finished+v.slack < v.closing && !v.meetsOutage(u.finished, u.finished+v.slack):
 		v.fail("a function that fitted its lease failed", u)
 	}
+}
+
+// losesReleaseReply reports whether the close after a pile-up came while u's release was waiting for its reply.
+func (v *verdict) losesReleaseReply(u *use) bool {
+	return slices.ContainsFunc(v.links, func(l *link) bool {
+		return l.client == v.id && u.finished <= l.closed && l.closed <= u.finished+2*v.delay && v.isPiledUp(l.closed)
+	})
 }
 
 // isUnseen reports whether the connection ended before k's grant could arrive. No client can release such a lock.
