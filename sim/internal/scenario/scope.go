@@ -365,8 +365,9 @@ func cancelGrace(p *builder) {
 	onceAnyTime(p, fault.CloseClient)
 
 	// A call can begin, and a lock can be released, before or after the end of a grace, which is shorter than the wait.
+	// A hold can outlast the wait too. If the core never ends the grace, the wait's end is the only later instant.
 	p.Workload.Think = window(0, 800*ms)
-	p.Workload.Hold = p.Workload.Think
+	p.Workload.Hold = window(0, 1100*ms)
 	p.Net.StallMin, p.Net.StallMax = 400*ms, 400*ms // outlasts CancelGrace
 	p.Rates[fault.Cancel] = enabled
 	p.Workload.Deadline = 100 * ms // can pass during a write that is more recent than CancelGrace
