@@ -11,7 +11,7 @@ import (
 // addCall records the release that the current event asks for. It must run before leases.observe.
 func (k *lane) addCall(v View, l *leases) {
 	grant := facts.ReleaseOf(v.Event)
-	earliest, latest := l.endOf(grant)
+	earliest, latest := l.endOf(v, grant)
 
 	switch o := k.find(grant); {
 	case o == nil:

@@ -79,14 +79,14 @@ func (l *lease) isRunning(v View) bool { return !v.MayHavePassed(l.end, 0) }
 func (l *lease) isOver(v View) bool    { return v.HasPassed(l.end, 0) && v.Reading >= v.Highest }
 
 // endOf bounds the time at which the core takes grant's lease to end, if it is asked to release the grant now.
-func (k *leases) endOf(grant facts.MatchKey) (earliest, latest facts.Moment) {
+func (k *leases) endOf(v View, grant facts.MatchKey) (earliest, latest facts.Moment) {
 	switch l := k.grants.Find(grant); {
 	case l == nil || !l.held:
 		return facts.Moment{}, k.forgotten
-	case l.tracked:
+	case l.tracked && l.isRunning(v):
 		return l.end, l.end
-	default:
-		return l.end, k.forgotten
+	default: // The core may also have stopped tracking a grant because its lease is over.
+		return l.end, facts.Later(l.end, k.forgotten)
 	}
 }
 
