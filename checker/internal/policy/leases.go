@@ -36,6 +36,9 @@ func (k *leases) observe(v View, r *reservations) {
 		}
 	case e.Kind == trace.OutcomeReached && e.Outcome == trace.Granted && v.Call != nil:
 		k.add(v, v.Call.GrantKey(e.Token), r)
+		if v.Call.Overtaken { // The core took in the grant first, although the trace shows both replies before it.
+			k.noteReply(v, v.Call.GrantKey(e.Token))
+		}
 	case e.Kind == trace.ReleaseCalled:
 		if l := k.grants.Find(facts.ReleaseOf(e)); l != nil {
 			l.held, l.known = false, l.known || !v.Shutdown.Called

@@ -11,8 +11,8 @@ import (
 // when its release is called, or when any caller's release of the grant gets a reply. The release of a forged copy, as
 // an orphan, does not end it.
 type promises struct {
-	// grants holds the outstanding promises. The value is false if a faulty node gave the grant to two callers that
-	// both promised to release it. We cannot tell which promise a release ends, so Close may wait but does not have to.
+	// grants holds the outstanding promises. The value is false if a faulty node gave the grant to two callers, and we
+	// cannot tell whether the other caller's release has ended the promise. Close may then wait, but does not have to.
 	grants facts.Table[bool]
 	// awaited is the release called in this step, if Close had to wait for a promise or a holder at the time.
 	awaited trace.OpID `state:"scratch"`
@@ -39,7 +39,7 @@ func (k *promises) observe(v View, l *leases, releases *lane) {
 	case e.Kind != trace.OutcomeReached || call == nil:
 	case e.Outcome == trace.Granted && call.Promised:
 		isFirst := k.grants.Find(call.GrantKey(e.Token)) == nil
-		*k.grants.Add(call.GrantKey(e.Token)) = isFirst
+		*k.grants.Add(call.GrantKey(e.Token)) = isFirst && !call.Overtaken
 	case e.Op == k.awaited && e.Cause == trace.CauseClosed && !hasStopped(v):
 		v.Fail(rule.ShutDown, call.Called,
 			"this call came while Close was waiting for a lock's holder; Close began %s, and its limit is %s",
