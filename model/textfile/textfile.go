@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
@@ -26,13 +27,18 @@ type Format struct {
 }
 
 // Read calls parse with each line that is not blank, and its number. It stops at the first error, and returns it in the
-// form "line N: reason".
+// form "line N: reason". If in is a file that is too long, Read parses none of it, and the error names no line.
 func (f Format) Read(in io.Reader, parse func(line string, number int) error) error {
-	text := &io.LimitedReader{R: transform.NewReader(in, unicode.BOMOverride(transform.Nop))}
+	errTooLong := fmt.Errorf("the file is longer than %d bytes", f.BytesMax)
+	if file, ok := in.(*os.File); ok && f.isTooLong(file) {
+		return errTooLong
+	}
+
+	text := &io.LimitedReader{R: decode(in)}
 	lines := bufio.NewReader(text)
 	var size int64
 	for number := 1; ; number++ {
-		text.N = lineMax + 1 // Otherwise ReadString would keep all of an endless line.
+		text.N = min(lineMax, f.BytesMax-size) + 1 // Otherwise ReadString would keep all of an endless line.
 		whole, err := lines.ReadString('\n')
 		size += int64(len(whole))
 		line, isLast := strings.TrimRight(whole, " \r\n"), err == io.EOF
@@ -40,7 +46,7 @@ func (f Format) Read(in io.Reader, parse func(line string, number int) error) er
 		switch {
 		case err != nil && !isLast:
 		case size > f.BytesMax:
-			err = fmt.Errorf("the file is longer than %d bytes", f.BytesMax)
+			err = errTooLong
 		case len(whole) > lineMax:
 			err = fmt.Errorf("longer than %d bytes", lineMax)
 		case strings.TrimLeft(line, " \t") == "":
@@ -57,4 +63,19 @@ func (f Format) Read(in io.Reader, parse func(line string, number int) error) er
 			return nil
 		}
 	}
+}
+
+func decode(in io.Reader) io.Reader {
+	return transform.NewReader(in, unicode.BOMOverride(transform.Nop))
+}
+
+// isTooLong reports whether a file's text exceeds the limit, without keeping any of it. The size alone cannot tell,
+// because UTF-16 takes up to twice as many bytes.
+func (f Format) isTooLong(file *os.File) bool {
+	info, err := file.Stat()
+	if err != nil || info.Size() <= f.BytesMax {
+		return false
+	}
+	size, _ := io.CopyN(io.Discard, decode(io.NewSectionReader(file, 0, info.Size())), f.BytesMax+1)
+	return size > f.BytesMax
 }

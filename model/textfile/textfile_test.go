@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -90,4 +92,27 @@ func TestErrors(t *testing.T) {
 
 	_, err = read(textfile.Format{BytesMax: 1 << 40}, endless(0))
 	require.EqualError(t, err, "line 1: longer than 67108864 bytes")
+}
+
+func TestLimitComesBeforeMemory(t *testing.T) {
+	line := strings.NewReader(strings.Repeat("a", 1<<20))
+	_, err := read(strict, line)
+	require.EqualError(t, err, "line 1: the file is longer than 100 bytes")
+	require.Greater(t, line.Len(), 1<<19, "the rest of the line is not read")
+
+	readFile := func(text string) ([]string, error) {
+		name := filepath.Join(t.TempDir(), "file")
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o666))
+		file, err := os.Open(name)
+		require.NoError(t, err)
+		defer file.Close()
+		return read(strict, file)
+	}
+	lines, err := readFile(strings.Repeat("a\n", 51))
+	require.EqualError(t, err, "the file is longer than 100 bytes")
+	require.Empty(t, lines)
+
+	lines, err = readFile("\xff\xfe" + strings.Repeat("a\x00\n\x00", 50))
+	require.NoError(t, err, "the limit is on the text, which UTF-16 doubles")
+	require.Len(t, lines, 50)
 }

@@ -61,6 +61,9 @@ type Parser struct {
 	parsed map[string]repeatedDraw
 }
 
+// parsedMax limits the size of Parser.parsed, because every line of a damaged file may differ.
+const parsedMax = 1 << 14
+
 // A repeatedDraw is the content of one line.
 type repeatedDraw struct {
 	Draw
@@ -82,7 +85,9 @@ func (p *Parser) Add(line string) (err error) {
 		if p.parsed == nil {
 			p.parsed = map[string]repeatedDraw{}
 		}
-		p.parsed[line] = d
+		if len(p.parsed) < parsedMax {
+			p.parsed[line] = d
+		}
 	}
 
 	if d.count > MaxDraws-len(p.Draws) {
