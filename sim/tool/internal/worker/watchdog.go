@@ -162,8 +162,13 @@ func (w *watchdog) stack() string {
 }
 
 // heapBytes returns the size of the objects on the heap, including garbage that has not been freed yet.
-func heapBytes() uint64 {
-	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+func heapBytes() uint64 { return readMetric("/memory/classes/heap/objects:bytes") }
+
+// allocatedBytes returns how much the process has allocated since it started.
+func allocatedBytes() uint64 { return readMetric("/gc/heap/allocs:bytes") }
+
+func readMetric(name string) uint64 {
+	sample := []metrics.Sample{{Name: name}}
 	metrics.Read(sample)
 	return sample[0].Value.Uint64()
 }
