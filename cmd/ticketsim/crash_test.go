@@ -2,6 +2,8 @@ package main
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -12,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -115,21 +118,22 @@ func exists(name string) bool {
 	return err == nil
 }
 
-func awaitFile(name string) {
-	for !exists(name) {
-		time.Sleep(10 * time.Millisecond)
-	}
-}
+// interruptedFile is created by a scripted program once it has noticed a signal, if $CRASH is set.
+const interruptedFile = "interrupted"
 
 // failThenStall panics or exits, late enough for a batch to have many seeds, and again whenever it gets the same input.
-// After the first failure, any process creates the file "stalled", and waits for the file "resumed".
+// The next step after the first failure, in any process, sends SIGTERM to the sweep and waits until it has noticed.
 func failThenStall(how, input string) {
 	if fatalInput == nil && stepsTaken.Add(1) == 50_000 {
 		fatalInput = []byte(input)
 		_ = os.WriteFile("failed", fatalInput, 0o666)
-	} else if fatalInput != nil && !exists("resumed") {
+	} else if fatalInput != nil && !exists("stalled") {
 		_ = os.WriteFile("stalled", nil, 0o666)
-		awaitFile("resumed")
+		sweep, _ := os.FindProcess(os.Getppid())
+		_ = sweep.Signal(syscall.SIGTERM)
+		for how == "panic" || !exists(interruptedFile) { // After a panic, the sweep must abandon this batch.
+			time.Sleep(10 * time.Millisecond)
+		}
 	}
 	if input != string(fatalInput) {
 		return
@@ -183,14 +187,16 @@ func startHungSweep(t *testing.T, stdout io.Writer) (sweep *exec.Cmd, worker *os
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
-	sweep = exec.Command("ticketcrash", shortSweep...)
-	sweep.Env = append(os.Environ(), "CRASH=announce", "ADDR="+l.Addr().String())
+	ctx := untilHung(t)
+	context.AfterFunc(ctx, func() { l.Close() })
+	sweep = exec.CommandContext(ctx, "ticketcrash", shortSweep...)
+	sweep.Env = append(os.Environ(), "CRASH=announce", "STEP_CPU=1h", "ADDR="+l.Addr().String())
 	sweep.Stdout = stdout
 	require.NoError(t, sweep.Start())
 
 	conn, err = l.Accept()
 	require.NoError(t, err)
-	t.Cleanup(func() { conn.Close() })
+	context.AfterFunc(ctx, func() { conn.Close() })
 	var pid int
 	_, err = fmt.Fscanln(conn, &pid)
 	require.NoError(t, err)
@@ -200,14 +206,13 @@ func startHungSweep(t *testing.T, stdout io.Writer) (sweep *exec.Cmd, worker *os
 }
 
 func TestKilledSweepLeavesNoOrphan(t *testing.T) {
-	sweep, _, conn := startHungSweep(t, nil)
+	sweep, worker, conn := startHungSweep(t, nil)
 	require.NoError(t, sweep.Process.Kill())
 	require.Error(t, sweep.Wait())
 
-	// An orphan would end by itself only at its limit of 30 CPU-seconds.
-	require.NoError(t, conn.SetReadDeadline(time.Now().Add(25*time.Second)))
-	_, err := io.ReadAll(conn)
-	require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
+	if _, err := io.ReadAll(conn); errors.Is(err, net.ErrClosed) {
+		t.Error("the worker process outlived its sweep", worker.Kill())
+	}
 }
 
 // The result must be that of a sweep without worker processes.
@@ -227,7 +232,7 @@ func TestKilledWorkerBlamesNoSeed(t *testing.T) {
 }
 
 func TestSignalsLeaveAWorkerRunning(t *testing.T) {
-	sweep := exec.Command("ticketcrash", shortSweep...)
+	sweep := exec.CommandContext(untilHung(t), "ticketcrash", shortSweep...)
 	sweep.Env = append(os.Environ(), "CRASH=signalled")
 	out, err := sweep.CombinedOutput()
 	require.NoError(t, err, "%s", out)

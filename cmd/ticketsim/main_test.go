@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -22,6 +23,14 @@ func testTool(stdout, stderr io.Writer) *tool {
 		ctx: context.Background(), out: bufio.NewWriter(stdout), stderr: &terminal{stderr: stderr},
 		core: core.Default, guests: map[sim.Spec]*adapter.Adapter{},
 	}
+}
+
+// untilHung returns a context that ends with the test, or once the test has evidently hung. A test that waits for
+// another process uses it to fail with that process's output. No passing test comes near the limit.
+func untilHung(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	t.Cleanup(cancel)
+	return ctx
 }
 
 type fullDisk struct{}

@@ -75,7 +75,7 @@ func TestKilledSweeps(t *testing.T) {
 	command := func(out string, args ...string) *exec.Cmd {
 		line := "sweep --scenario calm --ops 16 --keys 1 --callers 16 --jobs 2 --max-findings 100 --seeds " + seeds
 		args = append(args, "--out", filepath.Join(dir, out))
-		return exec.Command("ticketbad", append(strings.Fields(line), args...)...)
+		return exec.CommandContext(untilHung(t), "ticketbad", append(strings.Fields(line), args...)...)
 	}
 	require.Error(t, command("one").Run())
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -62,13 +63,14 @@ func scripted(newCore func() *adapter.Adapter) func() {
 		if os.Getenv("PROGRESS") != "" {
 			progressDelay = 50 * time.Millisecond
 		}
-		signalTimeout = time.Hour // A slow machine must not cut the shutdown short.
-		if grace, err := time.ParseDuration(os.Getenv("GRACE")); err == nil {
-			session.Grace = grace
-		}
+		signalTimeout, session.Grace = time.Hour, time.Hour // A slow machine must not cut the shutdown short.
 		a := *newCore()
 		a.ShrinkSteps, _ = strconv.Atoi(cmp.Or(os.Getenv("SHRINK_STEPS"), "5000"))
-		os.Exit(int(newTool(&a).run(os.Args[1:])))
+		t := newTool(&a)
+		if crashKind != "" {
+			context.AfterFunc(t.ctx, func() { _ = os.WriteFile(interruptedFile, nil, 0o666) })
+		}
+		os.Exit(int(t.run(os.Args[1:])))
 	}
 }
 

@@ -38,7 +38,8 @@ func start(t *testing.T, command, want string) (s runningSweep) {
 	signal.Notify(handled, syscall.SIGINT, syscall.SIGHUP)
 	defer signal.Stop(handled)
 
-	s.Cmd = exec.CommandContext(t.Context(), "sh", "-c", command)
+	s.Cmd = exec.CommandContext(untilHung(t), "sh", "-c", command)
+	s.Cancel = func() error { return syscall.Kill(-s.Process.Pid, syscall.SIGKILL) }
 	s.Dir = t.TempDir()
 	s.Env = append(os.Environ(), "PROGRESS=1", slowCore+"=1")
 	s.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -92,10 +93,7 @@ func TestInterruptedSweepAbandonsItsRuns(t *testing.T) {
 // The signal arrives while the worker process runs the rest of its batch, or while a new one looks for the crash.
 func TestFailureInAWorkerOutlivesItsBatch(t *testing.T) {
 	for _, how := range []string{"panic", "exit"} {
-		s := startSweep(t, "CRASH="+how+"-then-stall STEP_CPU=1h GRACE=1h exec ticketcrash sweep --out out", "starting")
-		awaitFile(filepath.Join(s.Dir, "stalled"))
-		require.NoError(t, s.Process.Signal(syscall.SIGTERM))
-		require.NoError(t, os.WriteFile(filepath.Join(s.Dir, "resumed"), nil, 0o666))
+		s := startSweep(t, "CRASH="+how+"-then-stall STEP_CPU=1h exec ticketcrash sweep --out out", "starting")
 		got, stdout, stderr := s.finish(t)
 		require.Equal(t, statusViolation, got, stderr)
 		require.Regexp(t, `\nticketcrash run out/\S+\.replay\n$`, stdout)
