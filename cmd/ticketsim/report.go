@@ -125,14 +125,7 @@ const missingShardsMax = 8
 // checkTotal returns the verdicts of a sweep's shards as an error, or nil if all shards are present and passed.
 func checkTotal(total *report.Total) (err error) {
 	for _, r := range total.Shards {
-		s, reasons := explainStatus(errors.Join(checkFailures(r), exitWith(statusUnknown, "the sweep did not finish")))
-		switch {
-		case r.Verdict == nil:
-		case r.Verdict.Status != 0:
-			s, reasons = status(r.Verdict.Status), strings.Split(r.Verdict.Reason, "\n")
-		default: // A pass does not count if the rest of the file contradicts it.
-			s, reasons = explainStatus(checkFailures(r))
-		}
+		s, reasons := explainStatus(verdictOf(r))
 		for _, reason := range reasons {
 			err = errors.Join(err, exitWith(s, "%s: %s", r.Dir, reason))
 		}

@@ -49,6 +49,28 @@ func TestStoredFilesKeepTheirVerdicts(t *testing.T) {
 	}
 }
 
+// Release c5ba3ea0 was interrupted in this sweep, and stored a failure that it had not counted among the findings.
+func TestStoredUnconfirmedFailure(t *testing.T) {
+	const dir = "testdata/stored/c5ba3ea0/interrupted"
+	var stdout, stderr strings.Builder
+	require.Equal(t, statusViolation, testTool(&stdout, &stderr).run([]string{"report", dir, "--out", t.TempDir()}))
+	require.Regexp(t, `seed \d+, which is not counted, violated a property; .* the sweep did not finish`, stderr.String())
+
+	text, err := os.ReadFile(filepath.Join(dir, "sweeps/1.json"))
+	require.NoError(t, err)
+	var written sweep.Result
+	require.NoError(t, json.Unmarshal(text, &written))
+	want := written.Findings[0]
+	require.Zero(t, want.Runs)
+	want.Runs, want.Scenarios = 1, map[string]uint64{want.Example.Scenario: 1}
+
+	r, err := sweep.ReadResult(dir, 1)
+	require.NoError(t, err)
+	require.Empty(t, r.Findings)
+	require.Equal(t, []sweep.Finding{want}, r.Unconfirmed)
+	require.Contains(t, stdout.String(), want.ReplayFile)
+}
+
 // Writing a stored file again shows whether reading it has lost anything.
 func TestStoredFilesAreReadWhole(t *testing.T) {
 	contents := func(name string) []byte {

@@ -82,7 +82,12 @@ func (c *sweepCmd) Run(t *tool) error {
 	if loadErr != nil {
 		return loadErr
 	}
-	if watcher.phase < sweep.Seeding { // There is nothing to summarize.
+	if watcher.phase == sweep.Standing {
+		err = verdictOf(r)
+		return errors.Join(err, c.print(t, r, err, false))
+	}
+	watcher.announcer.Findings(r.Unconfirmed) // Until now, they could still turn out to be another failure.
+	if watcher.phase < sweep.Seeding {        // There is nothing to summarize.
 		return errors.Join(checkFailures(r), withLimitCommand(outError(err), r))
 	}
 	return c.conclude(t, r, outError(err))
@@ -183,11 +188,16 @@ func (w *sweepWatcher) Begin(phase sweep.Phase, r *sweep.Result) {
 		w.progress = w.begin(work{activity: "replaying the findings of earlier sweeps"})
 	case sweep.Seeding:
 		if w.ctx.Err() == nil { // Otherwise the sweep has not checked that each finding has its file.
-			w.announcer.Findings(sweep.Findings(r))
+			confirmed := *r
+			confirmed.Unconfirmed = nil
+			w.announcer.Findings(sweep.Findings(&confirmed))
 		}
 		w.progress = w.begin(work{unit: "seeds", limit: r.TimeLeft()})
 	case sweep.Shrinking:
 		w.progress = w.begin(work{activity: "shrinking the findings"})
+	case sweep.Standing:
+		w.stderr.say(fmt.Sprintf("night %s has already finished this sweep, on %s, so its verdict stands and nothing "+
+			"runs; to sweep again, use another night", r.Night, r.Version()))
 	}
 }
 
@@ -223,7 +233,7 @@ func (c *sweepCmd) reasons(r *sweep.Result) error {
 		stopped = outError(stopped)
 	}
 	err := errors.Join(stopped, checkSweep(r, c.namedChecks()...))
-	if s, _ := statusOf(err); s == statusInternal && r.NumFindings() == 0 { // No single run shows the error.
+	if s, _ := statusOf(err); s == statusInternal && r.NumFindings()+len(r.Unconfirmed) == 0 { // No single run shows the error.
 		err = errors.Join(err, exitWith(s, "to repeat the sweep: %s", report.RepeatCommand(r)))
 	}
 	return err
@@ -248,13 +258,14 @@ func (c *sweepCmd) conclude(t *tool, r *sweep.Result, runErr error) error {
 	}
 	err = withLimitCommand(err, r)
 	if r.Seeds > 0 || !errors.Is(r.Stopped, session.ErrDriver) {
-		err = errors.Join(err, c.print(t, r, err))
+		err = errors.Join(err, c.print(t, r, err, r.Verdict != nil))
 	}
 	return err
 }
 
-// print writes the results of a sweep that ended with err. It returns any error from running the first finding again.
-func (c *sweepCmd) print(t *tool, r *sweep.Result, err error) error {
+// print writes the results of a sweep that ended with err. If mayRun is set, it runs the first finding again to show
+// its events, and returns any error from that.
+func (c *sweepCmd) print(t *tool, r *sweep.Result, err error, mayRun bool) (runErr error) {
 	summary := sweepReport{
 		Total: &r.Total, name: r.Name(), findings: report.Findings(r), took: r.Elapsed,
 		listIDs: c.Known != nil, err: err,
@@ -266,16 +277,18 @@ func (c *sweepCmd) print(t *tool, r *sweep.Result, err error) error {
 	summary.print(t, c.summaryFlags)
 	t.out.Flush() // Shrinking takes a while. tool.run reports write errors.
 
-	first, err := c.firstTimeline(t, r, summary.findings)
+	var first *timeline.Timeline
+	if mayRun {
+		first, runErr = c.firstTimeline(t, r, summary.findings)
+	}
 	report.WriteFindings(t.out, summary.findings, first, t.headline)
-	return err
+	return runErr
 }
 
 // firstTimeline returns the timeline of the first of r's findings, or nil if there is none to show. Unless --out has
 // already done so, it shrinks that finding and updates it.
 func (c *sweepCmd) firstTimeline(t *tool, r *sweep.Result, findings []sweep.Finding) (*timeline.Timeline, error) {
-	isFinished := r.Verdict != nil
-	if !isFinished || len(findings) == 0 || !findings[0].Fails() {
+	if len(findings) == 0 || !findings[0].Fails() {
 		return nil, nil
 	}
 	if findings[0].IsLimit() || !session.Reproducible(&findings[0].Example) {

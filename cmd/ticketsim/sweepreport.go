@@ -47,23 +47,36 @@ func checkSweep(r *sweep.Result, named ...spec.Checks) error {
 	return err
 }
 
+// verdictOf returns the reasons why a sweep that has ended does not pass, according to its result file.
+func verdictOf(r *sweep.Result) (err error) {
+	switch {
+	case r.Verdict == nil:
+		return errors.Join(checkFailures(r), exitWith(statusUnknown, "the sweep did not finish"))
+	case r.Passed(): // A pass does not count if the rest of the file contradicts it.
+		return checkFailures(r)
+	}
+	for reason := range strings.SplitSeq(r.Verdict.Reason, "\n") {
+		err = errors.Join(err, exitWith(status(r.Verdict.Status), "%s", reason))
+	}
+	return err
+}
+
 // checkFailures returns an error for the failures that a sweep has found so far, and for unreadable replay files.
 func checkFailures(r *sweep.Result) (err error) {
 	for _, v := range slices.Sorted(maps.Keys(r.Verdicts)) {
 		err = errors.Join(err, verdictError(v, formatSeeds(r.Verdicts[v])+" "+verdictPhrases[v]))
 	}
-	for _, f := range r.Findings {
-		if v := f.Example.Verdict; f.Runs == 0 {
-			reason := fmt.Sprintf("seed %d, which is not counted, %s", f.Example.Seed, verdictPhrases[v])
-			err = errors.Join(err, verdictError(v, reason))
-		}
+	for _, f := range r.Unconfirmed {
+		v := f.Example.Verdict
+		reason := fmt.Sprintf("seed %d, which is not counted, %s", f.Example.Seed, verdictPhrases[v])
+		err = errors.Join(err, verdictError(v, reason))
 	}
 	if ids := r.NewViolations(); len(ids) > 0 && r.Verdicts[sim.Violation] == 0 {
 		err = errors.Join(err, exitWith(statusViolation,
 			"violations that are new or far more frequent than expected: %s", strings.Join(ids, ", ")))
 	}
 	for _, f := range r.Replayed {
-		isReported := slices.ContainsFunc(r.Findings, func(g sweep.Finding) bool { return g.ID == f.ID })
+		isReported := slices.ContainsFunc(r.Failures(), func(g sweep.Finding) bool { return g.ID == f.ID })
 		if f.Replay == session.Unreadable {
 			err = errors.Join(err, errors.New(f.Note))
 		} else if f.Fails() && !isReported {
@@ -90,7 +103,7 @@ func verdictError(v sim.Verdict, reason string) error {
 func (r *sweepReport) verdict() string {
 	status, _ := statusOf(r.err)
 	switch {
-	case r.Failed() == r.Unknown() && r.NumFindings() > 0:
+	case r.Failed() == r.Unknown() && len(r.Unconfirmed) > 0:
 		return "an uncounted seed failed"
 	case r.Seeds == 0:
 		return "nothing ran"

@@ -254,7 +254,7 @@ func (o Options) sweep(ctx context.Context, progress func(*sweep.Total)) (*sweep
 		},
 	})
 	var failures []failure
-	for _, f := range sweep.Ranked(total.Findings) {
+	for _, f := range sweep.Ranked(total.Failures()) {
 		failures = append(failures, failure{rerun{seed: f.Example.Seed}, f.Example})
 	}
 	if err != nil && !errors.Is(err, sweep.ErrFindingsMax) && !errors.Is(err, sweep.ErrCrashesMax) {

@@ -148,7 +148,7 @@ func leadingSweepCommand(f *sweep.Finding, results []*sweep.Result) string {
 		return g.ID == f.ID && g.Example.Seed == f.Example.Seed && g.Example.Spec == f.Example.Spec
 	}
 	for _, r := range results {
-		if slices.ContainsFunc(r.Findings, isExample) {
+		if slices.ContainsFunc(r.Failures(), isExample) {
 			return sweepCommand(&r.Total, sweep.Range{From: r.First, To: f.Example.Seed + 1}, "--jobs", "1")
 		}
 	}

@@ -71,27 +71,39 @@ func (g *group) String() string {
 
 const othersHeading = "Other failures, possibly from the same bug"
 
-// pastFindings returns the findings that do not fail: replay files that now pass, or that cannot be read.
-func pastFindings(findings []sweep.Finding) []sweep.Finding {
-	return slices.DeleteFunc(slices.Clone(findings), func(f sweep.Finding) bool { return f.Fails() })
+// replayedLines returns a line for each replay file that the sweeps ran before their seeds, given their [Findings].
+func replayedLines(findings []sweep.Finding) (lines []string) {
+	for _, f := range findings {
+		if !f.Fails() {
+			lines = append(lines, fileText(&f))
+		}
+		for _, name := range f.FailingFiles {
+			lines = append(lines, failingFileText(name, &f))
+		}
+	}
+	return lines
 }
 
-// pastFindingsMax is the number of past findings that WriteFindings lists.
-const pastFindingsMax = 6
+func failingFileText(name string, f *sweep.Finding) string { return name + " fails with " + f.ID }
 
 // WriteFindings writes the given [Findings] as text, and ignores write errors. The first one comes last and in full,
 // if it fails. t is the timeline of its run, or nil if that is not available. The line function formats a headline,
 // including its newline.
 func WriteFindings(w io.Writer, findings []sweep.Finding, t *timeline.Timeline, line func(string) string) {
-	past, groups := pastFindings(findings), groupsOf(findings)
-	if len(past) > 0 {
-		fmt.Fprintln(w)
+	groups := groupsOf(findings)
+	var earlier string
+	for _, f := range findings {
+		if !f.Fails() {
+			earlier += line(headline(&f)+": "+f.ID) + line("    "+fileText(&f))
+		}
+		for _, name := range f.FailingFiles {
+			if !slices.ContainsFunc(groups, func(g group) bool { return g.ReplayFile == name }) { // Its command follows.
+				earlier += line(failingFileText(name, &f))
+			}
+		}
 	}
-	for _, f := range past[:min(len(past), pastFindingsMax)] {
-		fmt.Fprint(w, line(headline(&f)+": "+f.ID), line("    "+fileText(&f)))
-	}
-	if more := len(past) - pastFindingsMax; more > 0 {
-		fmt.Fprintf(w, "%s of earlier findings: use --json to see them all\n", Plural(more, "more replay file"))
+	if earlier != "" {
+		fmt.Fprint(w, "\n", earlier)
 	}
 	if len(groups) == 0 {
 		return

@@ -93,11 +93,11 @@ func findingsSuite(findings []sweep.Finding) junitSuite {
 	for _, f := range findings {
 		problem := &junitProblem{Message: cmp.Or(f.Command, headline(&f)), Text: headline(&f) + ":\n" + details(&f)}
 		switch c := s.testCase(f.ID + " of " + f.Example.ClientName() + onBuild(&f)); {
-		case f.Replay == session.Unreadable:
+		case f.Replay == session.Unreadable && c.Skipped == nil:
 			c.Skipped = problem
 			s.Skipped++
 		case !f.Fails():
-			c.Output = problem.Text
+			c.Output += problem.Text
 		case f.Example.Verdict == sim.Violation:
 			c.Failure = problem
 			s.Failures++

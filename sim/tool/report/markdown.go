@@ -11,8 +11,9 @@ import (
 
 // These limits keep a summary well below the 1 MiB that GitHub accepts.
 const (
-	listEntriesMax = 100
-	blockRunesMax  = 50_000 // longer code blocks are truncated
+	listedGroupsMax = 100
+	listedFilesMax  = 1000
+	blockRunesMax   = 50_000 // longer code blocks are truncated
 )
 
 // WriteSummary writes the report as Markdown for a GitHub job summary. If a finding fails, the output starts with the
@@ -46,9 +47,9 @@ func (r *Report) WriteSummary(w io.Writer) error {
 		b.WriteString(scorecardMarkdown(&t.Total, r.Findings))
 	}
 
-	if past := pastFindings(r.Findings); len(past) > 0 {
+	if lines := replayedLines(r.Findings); len(lines) > 0 {
 		b.WriteString("\n### Earlier findings\n\n")
-		b.WriteString(listMarkdown(past, func(f *sweep.Finding) string { return escapeMarkdown(fileText(f)) }))
+		b.WriteString(listMarkdown(lines, listedFilesMax, func(line *string) string { return escapeMarkdown(*line) }))
 	}
 
 	_, err := io.WriteString(w, trace.Inert(b.String()))
@@ -71,17 +72,17 @@ func (r *Report) failuresMarkdown() string {
 	if len(groups) == 1 {
 		return text
 	}
-	return text + "### " + othersHeading + "\n\n" + listMarkdown(groups[1:], func(g *group) string {
+	return text + "### " + othersHeading + "\n\n" + listMarkdown(groups[1:], listedGroupsMax, func(g *group) string {
 		return escapeMarkdown(g.String()) + ": <code>" + escapeMarkdown(g.Command) + "</code>"
 	}) + "\n"
 }
 
-// listMarkdown renders a list of findings, with the Markdown that the entry function returns for each.
-func listMarkdown[T any](findings []T, entry func(*T) string) (text string) {
-	for i := range findings[:min(len(findings), listEntriesMax)] {
+// listMarkdown renders up to limit findings, with the Markdown that the entry function returns for each.
+func listMarkdown[T any](findings []T, limit int, entry func(*T) string) (text string) {
+	for i := range findings[:min(len(findings), limit)] {
 		text += "- " + entry(&findings[i]) + "\n"
 	}
-	if more := len(findings) - listEntriesMax; more > 0 {
+	if more := len(findings) - limit; more > 0 {
 		text += fmt.Sprintf("- %d more are in %s.\n", more, JSONFile)
 	}
 	return text

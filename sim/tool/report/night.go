@@ -196,7 +196,7 @@ func (r *Report) addHistory(s *sweep.Result) {
 		n.Began = s.Began
 	}
 	n.Seeds += s.Seeds
-	n.Passed = n.Passed && s.Verdict != nil && s.Verdict.Status == 0
+	n.Passed = n.Passed && s.Passed()
 
 	n.Commits = addOnce(n.Commits, s.Commit)
 	for _, f := range sweep.Findings(s) {

@@ -26,7 +26,7 @@ type sweepPageData struct {
 	Scorecards  []scorecard         `json:"scorecards"`
 	Groups      []groupRow          `json:"groups"`
 	Account     string              `json:"account"` // the first finding in full, if it fails
-	Past        []string            `json:"past"`    // the replay files that no longer fail, or cannot be read
+	Past        []string            `json:"past"`    // see replayedLines
 	ProbeRuns   map[string]probeRun `json:"probe_runs"`
 	Core        bool                `json:"core"`    // whether the core was swept; if so, its coverage is shown
 	Missing     []string            `json:"missing"` // required coverage probes that were never hit
@@ -83,7 +83,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	}
 	data.Failed, data.Unknown = sum.Failed()-sum.Unknown(), sum.Unknown()
 	data.Summary = slices.Concat(detailRows(&sum.Summary, clients...), otherFailureRows(sum.Findings), data.Summary)
-	sum.Findings, sum.ProbeRuns = nil, nil
+	sum.Findings, sum.Unconfirmed, sum.ProbeRuns = nil, nil, nil
 
 	for _, reason := range r.Reasons {
 		data.Reasons = append(data.Reasons, sentence(reason))
@@ -92,9 +92,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	if data.Groups != nil {
 		data.Account = findingText(&r.Findings[0], r.FirstTimeline())
 	}
-	for _, f := range pastFindings(r.Findings) {
-		data.Past = append(data.Past, fileText(&f))
-	}
+	data.Past = replayedLines(r.Findings)
 	for i, run := range r.pages {
 		if run == nil {
 			continue

@@ -86,7 +86,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 
 	for _, t := range r.Totals {
 		abridged := *t
-		abridged.Findings, abridged.Probes, abridged.ProbeRuns = nil, nil, nil
+		abridged.Findings, abridged.Unconfirmed, abridged.Probes, abridged.ProbeRuns = nil, nil, nil, nil
 		doc.Sweeps = append(doc.Sweeps, total{Total: abridged, Commands: RuleCommands(&t.Total, r.Findings)})
 		for _, s := range t.Shards {
 			doc.Directories = append(doc.Directories, directory{s.Dir, s.Flags.Shard, s.First, s.Seeds, s.Code, s.Verdict})

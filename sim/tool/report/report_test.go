@@ -285,10 +285,40 @@ func TestSentence(t *testing.T) {
 	require.Equal(t, "out/shard-0: 1 seed failed.", sentence("out/shard-0: 1 seed failed"))
 }
 
-func TestPastFindingsNeverHideAFailure(t *testing.T) {
-	findings := slices.Repeat([]sweep.Finding{{ID: "old", Replay: session.Passes}}, pastFindingsMax+5)
-	findings[0] = sweep.Finding{Runs: 1, Command: "the command"}
-	var text strings.Builder
-	WriteFindings(&text, findings, nil, func(line string) string { return line + "\n" })
-	require.Regexp(t, "(?s)\n4 more replay files of earlier findings: .*\nthe command\n$", text.String())
+func TestEveryReplayFileIsListed(t *testing.T) {
+	failure := sim.Result{Verdict: sim.Violation, Property: "match"}
+	var results []*sweep.Result
+	var names []string
+	for shard := range 8 {
+		r := &sweep.Result{Dir: fmt.Sprint("shard-", shard)}
+		r.Findings = []sweep.Finding{{ID: "match:a", Runs: 1, Example: failure}}
+		for i, f := range []sweep.Finding{
+			{ID: "match:a", Replay: session.StillFails}, {ID: "match:a", Replay: session.NotReproduced},
+			{ID: "match:b", Replay: session.FailsDifferently}, {ID: "stall", Replay: session.Accepted},
+		} {
+			f.ReplayFile, f.Example = fmt.Sprint(i, ".replay"), failure
+			r.Replayed, names = append(r.Replayed, f), append(names, filepath.Join(r.Dir, f.ReplayFile))
+		}
+		results = append(results, r)
+	}
+
+	r := &Report{Findings: Findings(results...)}
+	var text, markdown, data strings.Builder
+	WriteFindings(&text, r.Findings, nil, func(line string) string { return line + "\n" })
+	require.NoError(t, r.WriteSummary(&markdown))
+	require.NoError(t, r.WriteJSON(&data))
+	for _, name := range names {
+		require.Contains(t, text.String(), name)
+		require.Contains(t, markdown.String(), escapeMarkdown(name))
+		require.Contains(t, data.String(), strings.ReplaceAll(name, `\`, `\\`))
+	}
+	require.True(t, strings.HasSuffix(text.String(), r.Findings[0].Command+"\n"), "the list must not hide the failure")
+}
+
+func TestBriefCountsAreAmongTheDetails(t *testing.T) {
+	var total sweep.Total
+	total.Summary.Histories = summary.Counts{summary.Linearizable: 70, summary.Vacuous: 5}
+	for _, detailed := range []bool{false, true} {
+		require.Contains(t, SummaryText(&total, detailed), "75 histories: 70 linearizable, 5 without a grant to check")
+	}
 }

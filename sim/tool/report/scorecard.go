@@ -74,7 +74,7 @@ func commandAmong(findings []sweep.Finding, c *sweep.Total, id string) string {
 // ruleCommand returns "" if the sweep detected nondeterminism, because rerunning the seed might not reproduce the
 // violation.
 func ruleCommand(c *sweep.Total, id string, seed uint64) string {
-	if slices.ContainsFunc(c.Findings, func(f sweep.Finding) bool { return property.NeedsRepeat(f.Example.Property) }) {
+	if slices.ContainsFunc(c.Failures(), func(f sweep.Finding) bool { return property.NeedsRepeat(f.Example.Property) }) {
 		return ""
 	}
 	s := c.Spec

@@ -51,15 +51,7 @@ func briefRows(s *summary.Summary) []row {
 		}},
 		faultsRow(s.Effects),
 	}
-
-	// A history with no grants is vacuously linearizable, and we normally count it as linearizable. But if every
-	// passing history is vacuous, keep the Vacuous label to show that nothing was really tested.
-	histories := maps.Clone(s.Histories)
-	if histories[summary.Linearizable] > 0 {
-		histories[summary.Linearizable] += histories[summary.Vacuous]
-		delete(histories, summary.Vacuous)
-	}
-	rows = append(rows, historyRows(histories)...)
+	rows = append(rows, historyRows(s.Histories)...)
 	rows = append(rows, ruleRows(&s.Scorecard, false)...)
 	return append(rows, selfTestRows(s)...)
 }
@@ -90,7 +82,7 @@ func otherFailureRows(findings []sweep.Finding) []row {
 	for _, f := range findings {
 		if id := f.Example.Property; f.IsLimit() {
 			unknown[id] += f.Runs
-		} else if f.Runs > 0 && rule.SetOf(id) == 0 && !property.OfHistory(id) {
+		} else if rule.SetOf(id) == 0 && !property.OfHistory(id) {
 			failed[id] += f.Runs
 		}
 	}

@@ -72,19 +72,20 @@ func (s *Session) Reconcile(first, second sim.Result) (sim.Result, error) {
 	case repeated.Fails():
 		// The rerun found either the seed's real failure or the cause of the mismatch.
 		return repeated, nil
-	case !Reproducible(&first):
-		// The result is already marked as not reproducible. Keep its evidence, which describes the original failure.
-		return first, nil
 	case first.Fails():
-		return unrepeatable(first, repeated), nil
+		return Unrepeatable(first, repeated), nil
 	}
-	return unrepeatable(first, second), nil
+	return Unrepeatable(first, second), nil
 }
 
-// unrepeatable returns the failure to report when two runs of a seed differ for an unknown reason. The failure is
+// Unrepeatable returns the failure to report when two runs of a seed differ for an unknown reason. The failure is
 // marked as not [Reproducible]. We blame the client if it is a driver or if either run ended in a violation. Otherwise
 // we blame the simulator.
-func unrepeatable(first, second sim.Result) sim.Result {
+func Unrepeatable(first, second sim.Result) sim.Result {
+	if !Reproducible(&first) { // Keep its evidence, which describes the original failure.
+		return first
+	}
+
 	// An intermittent violation usually means that the client kept state in a package variable. If the simulator
 	// were leaking state, passing runs would differ too.
 	violated := first.Verdict == sim.Violation || second.Verdict == sim.Violation

@@ -93,7 +93,7 @@ func (s *Session) Replay(f *replay.File, repeat bool) (Replayed, error) {
 		return Replayed{State: Unreadable, Why: err.Error(), Recording: notRun}, nil
 	}
 
-	own, err := f.Replay(s, sim.Config{Repeat: repeat})
+	own, err := s.ownRun(f, repeat)
 	if err != nil {
 		return Replayed{}, err
 	}
@@ -115,6 +115,23 @@ func (s *Session) Replay(f *replay.File, repeat bool) (Replayed, error) {
 		return s.fuzz(f, own)
 	}
 	return r, nil
+}
+
+// ownRun returns the run that f holds. If f has only a seed and the run fails, the result has its draws. They come from
+// this very run, because a second one might pass.
+func (s *Session) ownRun(f *replay.File, repeat bool) (run replay.Recording, err error) {
+	c := sim.Config{Spec: f.Spec, Repeat: repeat || property.NeedsRepeat(f.Property)}
+	if !f.Seeded {
+		return f.Replay(s, c)
+	}
+	if run.File, run.Result, err = replay.Record(s, f.Seed, c); err != nil {
+		return run, err
+	}
+	if !run.Result.Fails() {
+		run.File = replay.OfSeed(&run.Result)
+	}
+	run.File.Comment = f.Comment
+	return run, nil
 }
 
 // fuzz returns the outcome of f's fuzzed runs, given that its own run passed.

@@ -21,8 +21,9 @@ type batch struct {
 	sim.Spec     // validated and in canonical form
 	Known        spec.Known
 	Seeds        Range
-	UntilFailure bool   // stop after the first seed that fails
-	SweepFrom    uint64 // the first seed of the sweep
+	UntilFailure bool      // stop after the first seed that fails
+	SweepFrom    uint64    // the first seed of the sweep
+	Unconfirmed  []Finding // see [Sum.Unconfirmed]
 }
 
 func init() {
@@ -54,6 +55,7 @@ func (b batch) runOn(primary, verifier *worker.Runner, failed func(*sim.Result))
 			return Sum{}, err
 		}
 
+		res = b.confirm(res)
 		failedIfNew(&res) // The history is checked only after the last step.
 		sum.addResult(&res)
 		if b.UntilFailure && sum.Failed() > 0 {
@@ -85,7 +87,7 @@ type batchRunner struct {
 	finder   *worker.Runner // looks for the seed that crashed a batch, even just after a signal
 
 	examined map[string]examination // keyed by finding ID
-	observed Sum                    // what is left of the current batch if it is abandoned; see [Sum.addUncounted]
+	observed Sum                    // the unconfirmed failures of the current batch
 }
 
 func newBatchRunner(a *adapter.Adapter, known spec.Known) *batchRunner {
@@ -104,7 +106,7 @@ func (w *batchRunner) close() {
 // observe notes a failure in the current batch.
 func (w *batchRunner) observe(res *sim.Result) {
 	if session.Untestable(res) == nil {
-		w.observed.addUncounted(findingOf(res))
+		w.observed.addUnconfirmed(findingOf(res))
 	}
 }
 
@@ -130,6 +132,9 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 	}
 	if host.Reached(err) { // Count none of the seeds, because a continued sweep reruns the whole batch.
 		return w.observed, &LimitError{Err: err, Seeds: b.Seeds}
+	}
+	if err != nil {
+		sum.Add(&w.observed)
 	}
 	return sum, err
 }
@@ -171,7 +176,7 @@ func (w *batchRunner) runInWorker(r *worker.Runner, b batch) (sum Sum, crashed b
 		sum, err = w.runOneByOne(b)
 	}
 
-	if errors.Is(err, host.Interrupted) && len(w.observed.Findings) == 0 {
+	if errors.Is(err, host.Interrupted) && len(w.observed.Unconfirmed) == 0 {
 		return Sum{}, false, fmt.Errorf("%w on seeds %v, and the search for the seed was interrupted: %s",
 			session.ErrWorker, b.Seeds, crash.Evidence[0])
 	}
@@ -187,7 +192,7 @@ func (w *batchRunner) runInWorker(r *worker.Runner, b batch) (sum Sum, crashed b
 // runOneByOne sends each of b's seeds to the worker process as a separate batch, stopping after the first crash.
 func (w *batchRunner) runOneByOne(b batch) (sum Sum, err error) {
 	for seed := b.Seeds.From; seed < b.Seeds.To; seed++ {
-		single := batch{Spec: b.Spec, Known: b.Known, Seeds: Range{From: seed, To: seed + 1}}
+		single := batch{Spec: b.Spec, Known: b.Known, Seeds: Range{From: seed, To: seed + 1}, Unconfirmed: b.Unconfirmed}
 		one, crashed, err := w.runInWorker(w.finder, single)
 		sum.Add(&one)
 		if crashed || err != nil {

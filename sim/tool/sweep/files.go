@@ -1,21 +1,18 @@
 package sweep
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"ticketing/sim"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/session"
 )
@@ -32,141 +29,29 @@ type savedFile struct {
 	known    spec.Known  // see Finding.ReplayKnown
 	run      *sim.Result // see Finding.Recorded; nil if the file holds the run of one of this sweep's seeds
 	seedOnly bool
-
-	awaitsDraws bool // this sweep saved the seed, and has yet to try a recording
+	seed     uint64   // the seed in a file without draws
+	tried    []uint64 // the seeds whose recordings could not give the file any draws
 }
 
-// replay runs every replay file in the directory and saves the outcomes in the Result. Any other failure that turns up
-// along the way gets its own finding and replay file. If ctx is done, replay skips the remaining files.
-func (s *store) replay(ctx context.Context) error {
-	if s == nil {
-		return nil
-	}
-	entries, err := os.ReadDir(s.path("."))
-	if err != nil {
-		return err
-	}
-	var others []otherFailure
-	var stopped error
-	s.result.Replayed = nil
-	for _, e := range entries {
-		if !isReplayFile(e) || ctx.Err() != nil || stopped != nil {
-			continue
-		}
-		f, found, err := s.runFile(e.Name())
-		if err == nil || f.Fails() {
-			s.result.Replayed = append(s.result.Replayed, f)
-		}
-		for _, run := range found {
-			others = append(others, otherFailure{run, e.Name()})
-		}
-		stopped = cmp.Or(limitInFile(err, s.path(e.Name())), s.save())
-	}
-
-	for _, other := range others {
-		if _, hasFile := s.files[other.Result.ID()]; !hasFile {
-			stopped = cmp.Or(stopped, limitInFile(s.saveOther(other), s.path(other.foundIn)))
-		}
-	}
-	// A continued sweep may have been killed before it saved a file. Only a complete replay shows which are missing.
-	if stopped == nil && ctx.Err() == nil {
-		stopped = s.saveFindings()
-	}
-	return cmp.Or(stopped, s.save())
-}
-
-// isReplayFile reports whether a sweep runs the given entry of its directory. It skips hidden files, such as an
-// editor's lock file.
-func isReplayFile(e fs.DirEntry) bool {
-	return filepath.Ext(e.Name()) == replayExt && !strings.HasPrefix(e.Name(), ".")
-}
-
-// runFile replays the named file. It returns the outcome as a Finding, along with any unrelated failures found during
-// the replay. A file that still reproduces its failure is added to s.files, so that the sweep does not save a second
-// file for the same failure. After an error, the results hold only the failures that were found until then.
-func (s *store) runFile(name string) (f Finding, others []replay.Recording, err error) {
-	f = Finding{ID: name, ReplayFile: name, Replay: session.Unreadable}
-	f.Example.Verdict = sim.Unknown
-	file, err := replay.Load(s.path(name))
-	if err != nil {
-		f.Note = err.Error() + "; repair or delete it"
-		return f, nil, nil
-	}
-
-	runner := s.session.Fresh()
-	defer runner.Close()
-	r, err := runner.Replay(file, false)
-	if err != nil && !r.State.Fails() {
-		return f, r.Others, err
-	}
-	f.Replay, f.Note, f.ReplayKnown = r.State, r.Why, r.Result.Known
-	if r.Fuzzed { // We do not know which known violations the fuzzed runs hit, so keep the whole list.
-		f.ReplayKnown = runner.Known
-	}
-	switch err := session.Untestable(&r.Result); {
-	case err != nil:
-		f.Replay, f.Note = session.Unreadable, s.path(name)+": "+err.Error()
-		return f, nil, nil
-	case r.State == session.Unreadable:
-		f.Note = s.path(name) + ": " + r.Why + "; move it to the directory for that client"
-		f.Example.Spec = file.Spec
-		return f, nil, nil
-	case !r.State.Fails():
-		// Use the recorded failure as the example, since a passing result would not show what was fixed.
-		r.Result = sim.Result{Spec: file.Spec, Verdict: file.Verdict, Property: file.Property, Symptom: file.Symptom}
-	case file.Expects(r.Result):
-		isOwn := slices.Contains(s.result.Written, name)
-		saved := savedFile{name: name, known: f.ReplayKnown, seedOnly: file.Seeded, awaitsDraws: isOwn && file.Seeded}
-		if !isOwn {
-			saved.run = abridge(r.Result)
-		}
-		s.files[r.Result.ID()] = saved
-	}
-	f.SeedOnly = file.Seeded
-	f.setExample(&r.Result)
-	if r.Result.Verdict == sim.Pass { // A passing run has no failure ID, so identify the finding by its file.
-		f.ID = name
-	}
-	return f, r.Others, err
-}
-
-// An otherFailure is one of the [session.Replayed.Others] of the named replay file.
-type otherFailure struct {
-	replay.Recording
-	foundIn string
-}
-
-// saveOther adds a finding for a failure that was found while checking an earlier finding, and saves its run.
-func (s *store) saveOther(other otherFailure) (err error) {
-	f := Finding{ReplayFile: other.foundIn, ReplayKnown: s.session.Known, Replay: session.FailsDifferently}
-	f.Note = "found while checking an earlier finding"
-	f.setExample(&other.Result)
-
-	// A fuzzed run has no seed. Without a recording that fails like it, only the earlier file leads to the failure.
-	if other.File.Expects(other.Result) {
-		name := s.newFileName(&other.Result)
-		runner := s.recorder.Fresh()
-		defer runner.Close()
-		if err = s.saveRun(runner, name, other.Recording, ""); err == nil {
-			f.ReplayFile, f.ReplayKnown, f.Replay = name, other.Result.Known, session.StillFails
-			f.SeedOnly = other.File.Seeded
-			s.files[f.ID] = savedFile{name: name, known: f.ReplayKnown, run: abridge(other.Result), seedOnly: f.SeedOnly}
-		}
-	}
-	s.result.Replayed = append(s.result.Replayed, f)
-	return err
-}
-
-// saveFindings makes sure that a replay file reproduces each of the seeds' findings, and stores its name in the
-// finding. A finding gets no file if it is a limit or is not [session.Reproducible].
+// saveFindings makes sure that a replay file reproduces each failure of the seeds, and stores its name in the finding.
+// A finding gets no file if it is a limit or is not [session.Reproducible].
 //
 // Every new file first gets its seed, which needs no run, because the sweep may be stopped during a recording.
 func (s *store) saveFindings() error {
-	// Copy the findings before editing them, because the scheduler's running total shares the slice.
-	s.result.Findings = slices.Clone(s.result.Findings)
-	findings := s.result.Findings
-	for i := range findings {
-		f := &findings[i]
+	if err := s.removeDisproved(); err != nil {
+		return err
+	}
+	// Copy the findings before editing them, because the scheduler's running total shares the slices.
+	r := s.result
+	r.Findings, r.Unconfirmed = slices.Clone(r.Findings), slices.Clone(r.Unconfirmed)
+	var failures []*Finding
+	for _, findings := range [][]Finding{r.Findings, r.Unconfirmed} {
+		for i := range findings {
+			failures = append(failures, &findings[i])
+		}
+	}
+
+	for _, f := range failures {
 		if s.link(f); f.ReplayFile != "" || f.IsLimit() || !session.Reproducible(&f.Example) {
 			continue
 		}
@@ -174,13 +59,32 @@ func (s *store) saveFindings() error {
 			return err
 		}
 	}
-	for i, f := range findings {
-		if f.ReplayFile == "" || !s.files[f.ID].awaitsDraws {
+	for _, f := range failures {
+		s.link(f)
+		if !f.SeedOnly || !slices.Contains(r.Written, f.ReplayFile) || slices.Contains(s.files[f.ID].tried, f.Example.Seed) {
 			continue
 		}
-		if err := s.saveDraws(&findings[i]); err != nil {
+		if err := s.saveDraws(f); err != nil {
 			return limitInSeeds(err, f.seeds())
 		}
+	}
+	return nil
+}
+
+// removeDisproved removes the files that hold only the seed of an unconfirmed failure, if that seed has since been
+// counted with another ID. Such a file would pass.
+func (s *store) removeDisproved() error {
+	r := s.result
+	for id, saved := range s.files {
+		if !saved.seedOnly || !slices.Contains(r.Written, saved.name) || hasID(r.Failures(), id) {
+			continue
+		}
+		if err := s.whileLocked(func() error { return output.Remove(s.path(saved.name)) }); err != nil {
+			return err
+		}
+		delete(s.files, id)
+		r.Written = slices.DeleteFunc(r.Written, func(name string) bool { return name == saved.name })
+		r.Replayed = slices.DeleteFunc(r.Replayed, func(f Finding) bool { return f.ReplayFile == saved.name && !f.Fails() })
 	}
 	return nil
 }
@@ -197,30 +101,47 @@ func (s *store) link(f *Finding) {
 
 // saveSeed saves the seed of f's example in a new file.
 func (s *store) saveSeed(f *Finding) error {
+	// Claim the name first. If the sweep were killed in between, its continuation would take the file for another's.
 	name, run := s.newFileName(&f.Example), replay.Recording{Result: f.Example, File: replay.OfSeed(&f.Example)}
-	if err := s.saveRun(s.recorder, name, run, "the sweep stopped before it recorded the run"+onlyItsSeed); err != nil {
-		return err
-	}
-	s.files[f.ID] = savedFile{name: name, known: f.Example.Known, seedOnly: true, awaitsDraws: true}
-	s.link(f)
 	if !slices.Contains(s.result.Written, name) {
 		s.result.Written = append(s.result.Written, name)
 	}
-	return s.save()
+	f.ReplayFile, f.ReplayKnown, f.SeedOnly = name, f.Example.Known, true
+	if err := s.save(); err != nil {
+		return err
+	}
+	s.files[f.ID] = savedFile{name: name, known: f.Example.Known, seedOnly: true, seed: f.Example.Seed}
+	return s.saveRun(s.recorder, name, run, "the sweep stopped before it recorded the run"+onlyItsSeed)
 }
 
-// saveDraws replaces the seed in f's file with a recording of f's example.
+// saveDraws replaces the seed in f's file with a recording of f's example. If the run is too long to record, or does
+// not fail in the same way, the file still holds only a seed, and says why.
 func (s *store) saveDraws(f *Finding) error {
 	runner := sessionFor(s.recorder, f)
 	defer runner.Close()
-	run, note, err := recordExample(runner, f)
+	file, res, err := replay.Record(runner, f.Example.Seed, session.ConfigOf(&f.Example))
 	if err != nil {
 		return err
 	}
-	if err := s.saveRun(runner, f.ReplayFile, run, note); err != nil {
+	saved := s.files[f.ID]
+	saved.tried = append(saved.tried, f.Example.Seed)
+	s.files[f.ID] = saved
+
+	note := ""
+	switch {
+	case res.ID() != f.ID && f.Example.Seed != saved.seed: // The file's seed is at least as good.
+		return nil
+	case res.ID() != f.ID:
+		note = "the recording ended with " + res.ID() + onlyItsSeed
+		file, res = replay.OfSeed(&f.Example), f.Example
+	case file.Seeded:
+		note = "the run is too long to record" + onlyItsSeed
+	}
+	if err := s.saveRun(runner, f.ReplayFile, replay.Recording{Result: res, File: file}, note); err != nil {
 		return err
 	}
-	s.files[f.ID] = savedFile{name: f.ReplayFile, known: run.Result.Known, seedOnly: run.File.Seeded}
+	saved.known, saved.seedOnly, saved.seed = res.Known, file.Seeded, file.Seed
+	s.files[f.ID] = saved
 	s.link(f)
 	return s.save()
 }
@@ -234,21 +155,6 @@ func sessionFor(template *session.Session, f *Finding) *session.Session {
 }
 
 const onlyItsSeed = ", so the file stores only its seed, which is valid only for this code"
-
-// recordExample records f's example. If the file can hold only the seed, the note says why.
-func recordExample(runner *session.Session, f *Finding) (run replay.Recording, note string, err error) {
-	run.File, run.Result, err = replay.Record(runner, f.Example.Seed, session.ConfigOf(&f.Example))
-	switch {
-	case err != nil:
-		return run, "", err
-	case run.Result.ID() != f.ID:
-		note = "the recording ended with " + run.Result.ID() + onlyItsSeed
-		run.File, run.Result = replay.OfSeed(&f.Example), f.Example
-	case run.File.Seeded:
-		note = "the run is too long to record" + onlyItsSeed
-	}
-	return run, note, nil
-}
 
 // newFileName returns an unused file name for failure r.
 //
@@ -303,7 +209,7 @@ func (s *store) shrink(ctx context.Context, workers int, progress func(done, tot
 }
 
 // saveShrunk shrinks f's example, which may be simpler than the one that was first saved. The result replaces f's
-// replay file, unless it is longer or has no draws.
+// replay file, unless it has no draws, or the file holds the draws of a shorter run.
 func (s *store) saveShrunk(ctx context.Context, f *Finding) error {
 	old, err := replay.Load(s.path(f.ReplayFile))
 	if err != nil || ctx.Err() != nil { // If the user has deleted or damaged the file, leave it that way.
@@ -321,7 +227,7 @@ func (s *store) saveShrunk(ctx context.Context, f *Finding) error {
 		return nil
 	case run.Result.ID() != f.ID: // The seed no longer fails the same way, so the client is nondeterministic.
 		return nil
-	case run.File.Seeded, run.File.Step > old.Step:
+	case run.File.Seeded, !old.Seeded && run.File.Step > old.Step:
 		return nil
 	}
 
@@ -344,6 +250,12 @@ func (s *store) saveRun(runner *session.Session, name string, run replay.Recordi
 	if err != nil {
 		return err
 	}
-	run.File.Build, run.File.Comment = s.result.Build, comment+note
-	return s.whileLocked(func() error { return run.File.Save(s.path(name)) })
+	run.File.Comment = comment + note
+	return s.saveFile(name, run.File)
+}
+
+// saveFile saves a file that this sweep has recorded.
+func (s *store) saveFile(name string, file *replay.File) error {
+	file.Build = s.result.Build
+	return s.whileLocked(func() error { return file.Save(s.path(name)) })
 }

@@ -143,7 +143,8 @@ func TestNewHitLeavesFileThatPasses(t *testing.T) {
 
 	for source := range uint64(2) {
 		findings := version{4 + source, busy.client}.night(t, dir, Range{To: 10})
-		require.Len(t, findings, 1)
+		require.Len(t, findings, 2)
+		require.Equal(t, found.ReplayFile, findings[1].ReplayFile)
 		require.Equal(t, strings.TrimSuffix(found.ReplayFile, replayExt)+"-2"+replayExt, findings[0].ReplayFile)
 		again := MustReplay(t, session.New(busy.client), load(t, findings[0].ReplayFile))
 		require.Equal(t, session.StillFails, again.State)

@@ -18,7 +18,7 @@ import (
 // file that the sweep ran first. A run with several failures counts only toward the finding for its first failure.
 type Finding struct {
 	ID           string            `json:"id"`
-	Runs         uint64            `json:"runs"`                    // failing seeds; see [Sum.Findings] for 0
+	Runs         uint64            `json:"runs"`                    // failing seeds; 0 if it comes from a file
 	Scenarios    map[string]uint64 `json:"scenarios,omitempty"`     // the failing runs by scenario
 	FaultyServer bool              `json:"faulty_server,omitempty"` // the server misbehaved in every failing run
 	Example      sim.Result        `json:"example"`                 // the simplest failing run, or ReplayFile's run
@@ -33,9 +33,12 @@ type Finding struct {
 	ShrinkNote string      `json:"shrink_note,omitempty"` // see [session.ShrinkEnd.Note]
 
 	// Replay is the outcome of running ReplayFile, and Note explains it. They are set only if the finding comes from a
-	// replay file, in which case Runs is 0.
+	// replay file.
 	Replay session.ReplayState `json:"replay,omitempty"`
 	Note   string              `json:"note,omitempty"`
+
+	// FailingFiles lists the replay files that ran before the seeds, and failed with this ID. [Findings] sets it.
+	FailingFiles []string `json:"failing_files,omitempty"`
 
 	// Commit and Build identify the code on which Example ran. [Findings] sets Commit if it is known, and Build if the
 	// client was swept on several builds.
@@ -85,12 +88,10 @@ func abridge(r sim.Result) *sim.Result {
 	return &r
 }
 
-// betterExample reports whether f's example run is a better illustration of the failure than g's. A run that was
-// counted is preferred, because it was also confirmed, and then one in which the server behaved correctly. Ties go to
-// the run that fails in fewer steps, and then to the lower seed.
+// betterExample reports whether f's example run is a better illustration of the failure than g's. A run in which the
+// server behaved correctly is preferred. Ties go to the run that fails in fewer steps, and then to the lower seed.
 func (f *Finding) betterExample(g *Finding) bool {
 	return cmp.Or(
-		trueFirst(f.Runs > 0, g.Runs > 0),
 		trueFirst(!f.FaultyServer, !g.FaultyServer),
 		cmp.Compare(f.Example.Step, g.Example.Step),
 		cmp.Compare(f.Example.Seed, g.Example.Seed)) < 0
@@ -99,7 +100,7 @@ func (f *Finding) betterExample(g *Finding) bool {
 // addFindings merges findings into s by ID.
 func (s *Sum) addFindings(findings ...Finding) {
 	for _, f := range findings {
-		i, found := slices.BinarySearchFunc(s.Findings, f, func(a, b Finding) int { return cmp.Compare(a.ID, b.ID) })
+		i, found := slices.BinarySearchFunc(s.Findings, f, compareIDs)
 		if !found {
 			f.Scenarios = maps.Clone(f.Scenarios)
 			s.Findings = slices.Insert(s.Findings, i, f)
@@ -117,15 +118,10 @@ func (s *Sum) addFindings(findings ...Finding) {
 	}
 }
 
-// addUncounted adds findings in seeds that s does not cover. It leaves their runs out, because a continued sweep will
-// repeat and count them.
-func (s *Sum) addUncounted(findings ...Finding) {
-	for _, f := range findings {
-		if !f.IsLimit() {
-			f.Runs, f.Scenarios = 0, nil
-			s.addFindings(f)
-		}
-	}
+func compareIDs(a, b Finding) int { return cmp.Compare(a.ID, b.ID) }
+
+func hasID(findings []Finding, id string) bool {
+	return slices.ContainsFunc(findings, func(f Finding) bool { return f.ID == id })
 }
 
 // NumFindings returns the number of findings, not counting limits.

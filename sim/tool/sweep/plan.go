@@ -23,7 +23,7 @@ import (
 //
 // Replay files act as regression tests, like the corpus of go test -fuzz. They are all that carries over from one sweep
 // to the next. A finding's file gets its draws before the Watcher learns of it, and its sweep may replace it with a
-// shorter run. No later sweep modifies or removes it.
+// shorter run. A later sweep changes it only to add the draws, if it has none.
 type Plan struct {
 	Spec    sim.Spec
 	Flags   Flags
@@ -57,6 +57,7 @@ const (
 	Replaying Phase = iota + 1 // the directory's replay files run
 	Seeding                    // the seeds run
 	Shrinking                  // the findings are shrunk
+	Standing                   // instead of the others: the night has already finished the sweep, so nothing runs
 )
 
 // A Watcher follows a sweep. Its methods are never called concurrently, and must not modify the Result.
@@ -70,7 +71,8 @@ type Watcher interface {
 }
 
 // Run runs the sweep, and returns its Result even if it fails. If the directory's latest sweep is unfinished and has
-// the same code, night, flags and known list, Run continues that sweep.
+// the same code, night, flags and known list, Run continues that sweep. If such a sweep has a night, and has finished
+// with status 0, 1 or 4, Run only returns its Result.
 //
 // Run returns an error from Load or the directory, or a [LimitError]. Failing seeds and cancellation are not errors.
 // The sweep is left unfinished, without a Verdict, if it cannot start, reaches a limit of the host, or ctx is done.
@@ -100,6 +102,11 @@ func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
 		return r, err
 	}
 
+	if r.Verdict != nil {
+		p.Watcher.Begin(Standing, r)
+		return r, nil
+	}
+
 	p.Watcher.Begin(Replaying, r)
 	if err := unlessInterrupted(s.replay(ctx)); err != nil {
 		return r, err
@@ -127,27 +134,35 @@ func unlessInterrupted(err error) error {
 	return err
 }
 
-// runSeeds runs the seeds that r still lacks, for the time that remains, and keeps r and its file current.
+// runSeeds runs the seeds that r still lacks, for the time that remains, and keeps r and its file current. Even if the
+// time is up, it goes on until no failure is unconfirmed.
 func (p *Plan) runSeeds(ctx context.Context, r *Result, s *store, client *adapter.Adapter) error {
-	if limit := r.TimeLeft(); limit > 0 {
-		var cancel func()
-		ctx, cancel = context.WithTimeout(ctx, limit)
-		defer cancel()
+	began := time.Now().Add(-r.Elapsed)
+	defer func() { r.Elapsed = time.Since(began) }()
+	run := func(ctx context.Context, seeds Range) error {
+		_, err := Run(ctx, Options{
+			Spec: r.Spec, Known: r.Known, Seeds: seeds, Done: r.Sum, FindingsMax: r.Flags.FindingsMax,
+			Workers: p.Workers, Adapter: client,
+			Progress: func(total *Total) error {
+				r.Sum, r.Elapsed = total.Sum, time.Since(began)
+				if err := s.checkpoint(); err != nil {
+					return err
+				}
+				p.Watcher.Update(r)
+				return nil
+			},
+		})
+		return err
 	}
 
-	began := time.Now().Add(-r.Elapsed)
-	_, err := Run(ctx, Options{
-		Spec: r.Spec, Known: r.Known, Seeds: r.Range(), Done: r.Sum, FindingsMax: r.Flags.FindingsMax,
-		Workers: p.Workers, Adapter: client,
-		Progress: func(total *Total) error {
-			r.Sum, r.Elapsed = total.Sum, time.Since(began)
-			if err := s.checkpoint(); err != nil {
-				return err
-			}
-			p.Watcher.Update(r)
-			return nil
-		},
-	})
-	r.Elapsed = time.Since(began)
-	return err
+	timed := ctx
+	if limit := r.TimeLeft(); limit > 0 {
+		var cancel func()
+		timed, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+	if err := run(timed, r.Range()); err != nil || len(r.Unconfirmed) == 0 {
+		return err
+	}
+	return run(ctx, r.throughUnconfirmed())
 }

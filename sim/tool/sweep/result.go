@@ -41,7 +41,7 @@ type Result struct {
 	Total
 	Replayed []Finding `json:"replayed,omitempty"`
 
-	// Written names the replay files that this sweep wrote for its seeds' findings. It may replace no other file.
+	// Written names the replay files that this sweep wrote for its seeds' failures. It may shrink or remove no other.
 	Written []string `json:"written,omitempty"`
 }
 
@@ -60,6 +60,10 @@ type Verdict struct {
 	Status int    `json:"status"`           // the exit status of ticketsim; 0 means that the sweep passed
 	Reason string `json:"reason,omitempty"` // why it did not pass, one line for each reason
 }
+
+// isConclusive reports whether v says something about the code. Status 2 means bad input, and status 3 that something
+// was left untested.
+func (v *Verdict) isConclusive() bool { return v.Status != 2 && v.Status != 3 }
 
 // statusMax is the highest exit status of a finished sweep.
 const statusMax = 4
@@ -90,6 +94,9 @@ func (p *Plan) newResult() *Result {
 	}
 	return r
 }
+
+// Passed reports whether the sweep has finished and passed.
+func (r *Result) Passed() bool { return r.Verdict != nil && r.Verdict.Status == 0 }
 
 // TimeLeft returns how much longer the sweep may start new seeds, or 0 if it has no time limit. Even if the time is up,
 // it allows a retry of the next batch, because an error in that batch may be why the sweep is unfinished.
@@ -170,6 +177,13 @@ func ReadResult(dir string, number int) (*Result, error) {
 	if err := cmp.Or(json.Unmarshal(text, r), r.validate()); err != nil {
 		return nil, fmt.Errorf("%s is damaged (%w); sweep into %s again", name, err, dir)
 	}
+	// Release c5ba3ea0 stored an unconfirmed failure as a finding without runs.
+	r.Total.Findings = slices.DeleteFunc(r.Total.Findings, func(f Finding) bool {
+		if f.Runs == 0 {
+			r.addUnconfirmed(f)
+		}
+		return f.Runs == 0
+	})
 	return r, nil
 }
 
@@ -188,28 +202,37 @@ func (r *Result) validate() error {
 	return nil
 }
 
-// Findings returns the findings and replay outcomes of the given sweeps in [Ranked] order, with one entry for each ID
-// and build. The paths of replay files include the sweep's directory.
+// Findings returns the failures of the given sweeps, with one entry for each ID and build, and an entry for each replay
+// file that does not fail. They are in [Ranked] order. The paths of replay files include the sweep's directory.
 func Findings(results ...*Result) (findings []Finding) {
 	seeded := map[sim.Hash]*Sum{}
 	var replayed []Finding
 	for _, r := range results {
-		seeded[r.Build] = cmp.Or(seeded[r.Build], &Sum{})
+		sum := cmp.Or(seeded[r.Build], &Sum{})
+		seeded[r.Build] = sum
 		for _, f := range r.Total.Findings {
-			f.Runs = max(1, f.Runs) // The example failed, even if the total does not cover its seed.
-			seeded[r.Build].addFindings(r.locate(f))
+			sum.addFindings(r.locate(f))
+		}
+		for _, f := range r.Unconfirmed {
+			sum.addUnconfirmed(r.locate(f))
 		}
 		for _, f := range r.Replayed {
-			replayed = append(replayed, r.locate(f))
+			if !r.isOwn(f) {
+				replayed = append(replayed, r.locate(f))
+			}
 		}
 	}
 	for _, build := range slices.Sorted(maps.Keys(seeded)) {
-		findings = append(findings, seeded[build].Findings...)
+		findings = append(findings, seeded[build].Failures()...)
 	}
 
-	for _, f := range Ranked(replayed) { // If several files have the same ID, list only the worst outcome.
-		if !slices.ContainsFunc(findings, func(g Finding) bool { return g.ID == f.ID && g.Build == f.Build }) {
-			findings = append(findings, f)
+	for _, f := range Ranked(replayed) {
+		i := slices.IndexFunc(findings, func(g Finding) bool { return g.ID == f.ID && g.Build == f.Build })
+		if i < 0 || !f.Fails() {
+			i, findings = len(findings), append(findings, f)
+		}
+		if f.Fails() {
+			findings[i].FailingFiles = append(findings[i].FailingFiles, f.ReplayFile)
 		}
 	}
 	for i, f := range findings {
@@ -219,6 +242,12 @@ func Findings(results ...*Result) (findings []Finding) {
 		}
 	}
 	return Ranked(findings)
+}
+
+// isOwn reports whether a replay outcome only repeats a failure of r's seeds, because r was continued and ran the file
+// that it had written for that failure.
+func (r *Result) isOwn(replayed Finding) bool {
+	return slices.Contains(r.Written, replayed.ReplayFile) && hasID(r.Failures(), replayed.ID)
 }
 
 // locate returns f with its code and the path of its replay file filled in.

@@ -26,10 +26,10 @@ const (
 // A store keeps one sweep's [Result] current in its directory; see [Plan]. A nil store belongs to a sweep without a
 // directory, and does nothing. A store is not safe for concurrent use.
 type store struct {
-	result     *Result
-	number     int     // the N in the result file's name, sweeps/N.json
-	unfinished *Result // the unfinished sweep that open found in N.json, or nil; begin may continue it
-	lock       *flock.Flock
+	result   *Result
+	number   int     // the N in the result file's name, sweeps/N.json
+	previous *Result // the sweep before number, if begin may take it up; otherwise nil
+	lock     *flock.Flock
 
 	session  *session.Session // only a template: each replay file runs in a fresh copy
 	recorder *session.Session // like session, for the runs that save a failure; see [session.Lingering]
@@ -37,7 +37,7 @@ type store struct {
 	files    map[string]savedFile // the replay files that fail on this sweep's code, by failure ID
 
 	savedAt       time.Time // time of the latest checkpoint
-	savedFailures int       // the number of findings and new violations at savedAt
+	savedFailures int       // the number of findings, unconfirmed failures and new violations at savedAt
 }
 
 // openStore creates and locks r.Dir, and writes a result file for r, a new sweep. If another process holds the lock,
@@ -69,16 +69,26 @@ func (s *store) open() error {
 	if err != nil {
 		return err
 	}
-	if len(numbers) > 0 {
-		s.number = slices.Max(numbers)
+	s.number = 1 + slices.Max(append(numbers, 0))
+	if s.previous = s.readPrevious(); s.previous != nil && s.previous.Build == 0 {
+		s.number-- // That sweep could not start, so this one takes its place.
+		s.previous = s.readPrevious()
 	}
-	// An unfinished file of this nightly run already keeps a report from passing. If it stays the latest until begin, a
-	// mistyped command does not prevent its continuation.
-	if latest, err := ReadResult(r.Dir, s.number); err == nil && latest.Verdict == nil && latest.Night == r.Night {
-		s.unfinished = latest
+	// A sweep of this night that has not passed already keeps a report from passing, and says more than a new file.
+	if s.previous != nil && !s.previous.Passed() {
 		return nil
 	}
 	return s.addFile()
+}
+
+// readPrevious returns the sweep before s.number if it belongs to the same night, and is unfinished or has a verdict
+// that stands. Otherwise it returns nil.
+func (s *store) readPrevious() *Result {
+	r, err := ReadResult(s.result.Dir, s.number-1)
+	if err != nil || r.Night != s.result.Night || r.Verdict != nil && (r.Night == "" || !r.Verdict.isConclusive()) {
+		return nil
+	}
+	return r
 }
 
 // isSameSweep reports whether a and b have the same code, flags and known list.
@@ -106,9 +116,8 @@ func (s *store) lockDir() error {
 	return output.WriteBytes(note, holder)
 }
 
-// addFile saves the sweep under the next number and removes the oldest result files.
+// addFile saves the sweep and removes the oldest result files.
 func (s *store) addFile() error {
-	s.number++
 	if err := s.save(); err != nil {
 		return err
 	}
@@ -119,22 +128,20 @@ func (s *store) addFile() error {
 	return err
 }
 
-// begin records the Result's Code and Known. If the directory's latest sweep is unfinished and is the same sweep, begin
-// copies its progress into the Result instead.
+// begin records the Result's Code and Known. If the sweep repeats s.previous, begin returns to that sweep's file
+// instead, and copies its progress and any verdict into the Result.
 func (s *store) begin(runner *session.Session, comment CommentFunc) error {
 	if s == nil {
 		return nil
 	}
 	s.session, s.recorder, s.comment = runner, runner.Fresh(), comment
 	s.recorder.Linger()
-	switch {
-	case s.unfinished == nil:
-		return s.save()
-	case !isSameSweep(s.unfinished, s.result):
+	if s.previous == nil || !isSameSweep(s.previous, s.result) {
 		return s.addFile()
 	}
-	*s.result = *s.unfinished
-	return nil
+	*s.result = *s.previous
+	s.number--
+	return output.Remove(resultPath(s.result.Dir, s.number+1))
 }
 
 // checkpoint saves a replay file for each new finding. It also saves the Result, if the sweep has found something new
@@ -146,7 +153,7 @@ func (s *store) checkpoint() error {
 	if err := s.saveFindings(); err != nil {
 		return err
 	}
-	failures := len(s.result.Findings) + len(s.result.NewViolations())
+	failures := len(s.result.Findings) + len(s.result.Unconfirmed) + len(s.result.NewViolations())
 	if failures == s.savedFailures && time.Since(s.savedAt) < saveInterval {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -51,10 +52,10 @@ func TestAnyDifferenceBeginsANewSweep(t *testing.T) {
 		"damaged": func(t *testing.T, r *Result, _ *version) {
 			require.NoError(t, os.Truncate(resultPath(r.Dir, 1), 100))
 		},
-		"finished": func(t *testing.T, r *Result, _ *version) {
+		"incomplete": func(t *testing.T, r *Result, _ *version) {
 			same := timed(r.Dir)
 			s := correct.begin(t, same)
-			same.Verdict = &Verdict{}
+			same.Verdict = &Verdict{Status: 3}
 			require.NoError(t, s.save())
 			require.NoError(t, s.close())
 		},
@@ -68,6 +69,43 @@ func TestAnyDifferenceBeginsANewSweep(t *testing.T) {
 			require.Zero(t, r.Elapsed)
 			require.Equal(t, []int{1, 2}, numbersIn(t, dir))
 		})
+	}
+}
+
+func TestVerdictOfANightStands(t *testing.T) {
+	for _, night := range []string{"", "mon"} {
+		for status := range statusMax + 1 {
+			plan := PlanOf(t.TempDir(), contended, Flags{Seeds: Range{To: 10}}, Inputs{Client: busy.built()})
+			plan.Night, plan.Judge = night, func(*Result) Verdict { return Verdict{Status: status} }
+			first, err := plan.Run(t.Context())
+			require.NoError(t, err)
+			require.NoError(t, os.Remove(Findings(first)[0].ReplayFile))
+
+			// A sweep that cannot start must not pass, and must not cost the night its verdict.
+			mistyped := *plan
+			mistyped.Load = func() (Inputs, error) { return Inputs{}, os.ErrInvalid }
+			for range 2 {
+				_, err = mistyped.Run(t.Context())
+				require.ErrorIs(t, err, os.ErrInvalid)
+				latest, err := ReadResult(plan.Dir, slices.Max(numbersIn(t, plan.Dir)))
+				require.NoError(t, err)
+				require.False(t, latest.Passed())
+			}
+
+			var phases []Phase
+			plan.Watcher = phaseWatcher(func(p Phase) { phases = append(phases, p) })
+			plan.Judge = func(*Result) Verdict { return Verdict{Reason: "judged again"} }
+			again, err := plan.Run(t.Context())
+			require.NoError(t, err)
+			if night == "" || status == 2 || status == 3 {
+				require.Equal(t, "judged again", again.Verdict.Reason)
+				require.Equal(t, []int{1, 2}, numbersIn(t, plan.Dir))
+			} else {
+				require.Equal(t, first.Verdict, again.Verdict)
+				require.Equal(t, []Phase{Standing}, phases)
+				require.Equal(t, []int{1}, numbersIn(t, plan.Dir))
+			}
+		}
 	}
 }
 

@@ -133,7 +133,10 @@ func (s *scheduler) work(ctx context.Context) {
 
 	var seeds Range // seeds left in the current batch; after a crash, the next iteration resumes with these
 	for s.assign(ctx, &seeds) {
-		b := batch{Spec: s.Spec, Known: s.Known, Seeds: seeds, UntilFailure: s.UntilFailure, SweepFrom: s.Seeds.From}
+		b := batch{
+			Spec: s.Spec, Known: s.Known, Seeds: seeds,
+			UntilFailure: s.UntilFailure, SweepFrom: s.Seeds.From, Unconfirmed: s.Done.Unconfirmed,
+		}
 		sum, err := w.run(b)
 		s.record(seeds.From, outcome{sum, err})
 		if err != nil {
@@ -184,6 +187,7 @@ func (s *scheduler) record(first uint64, o outcome) {
 		delete(s.ahead, seed)
 
 		s.total.Add(&next.sum)
+		s.total.dropCounted()
 		s.total.applyKnown()
 		if s.Progress != nil {
 			s.stopped = s.Progress(&s.total)
@@ -192,14 +196,14 @@ func (s *scheduler) record(first uint64, o outcome) {
 	}
 }
 
-// keepFindingsAhead adds the findings of the batches whose predecessors will not finish. A sweep that has found enough
-// needs none of them, and would then depend on the number of workers.
+// keepFindingsAhead keeps the failures of the batches whose predecessors will not finish, as unconfirmed. A sweep that
+// has found enough needs none of them, and would then depend on the number of workers.
 func (s *scheduler) keepFindingsAhead() {
 	if len(s.ahead) == 0 || errors.Is(s.stopped, ErrFindingsMax) || errors.Is(s.stopped, ErrCrashesMax) {
 		return
 	}
 	for _, o := range s.ahead {
-		s.total.addUncounted(o.sum.Findings...)
+		s.total.addUnconfirmed(o.sum.Failures()...)
 	}
 	if s.Progress != nil {
 		s.stopped = cmp.Or(s.stopped, s.Progress(&s.total))

@@ -52,9 +52,12 @@ type Sum struct {
 	Probes     map[string]uint64      `json:"probes,omitzero"`      // hits by coverage probe
 	ProbeRuns  summary.Examples       `json:"probe_runs,omitempty"` // the shortest run that hit each probe
 
-	// Findings is sorted by ID. A sweep that stops early also keeps the failures that it observed beyond its last
-	// counted seed. Their Runs is 0.
+	// Findings holds the failures of the counted seeds, sorted by ID.
 	Findings []Finding `json:"findings,omitzero"`
+
+	// Unconfirmed holds the failures that a stopped sweep saw in seeds that it has not counted. It has one run for each
+	// ID, and is sorted by ID. When the seed is counted, its result replaces the entry, and is a failure too.
+	Unconfirmed []Finding `json:"unconfirmed,omitempty"`
 
 	// Violations counts every violation by ID, including known violations and those that follow a run's first failure.
 	Violations map[string]Occurrences `json:"violations,omitempty"`
@@ -75,6 +78,7 @@ func (s *Sum) Add(other *Sum) {
 		s.ProbeRuns.Add(name, e)
 	}
 	s.addFindings(other.Findings...)
+	s.addUnconfirmed(other.Unconfirmed...)
 	for id, o := range other.Violations {
 		s.addViolation(id, o)
 	}
@@ -132,7 +136,7 @@ type Shortfall struct {
 // not count as failures for this purpose.
 func (t *Total) Shortfalls(named ...spec.Checks) (all []Shortfall) {
 	switch {
-	case t.Failed() > 0, len(t.Findings) > 0:
+	case t.Failed() > 0, len(t.Unconfirmed) > 0:
 		return nil
 	case t.Seeds == 0:
 		return []Shortfall{{sim.Unknown, "nothing ran"}}
