@@ -6,6 +6,9 @@
 # Steps and sweeps carry the ID of their run: NIGHT, or else the start time. The report counts only those with its ID,
 # so nothing has to be cleaned up between runs. If it is the only step and NIGHT is unset, it covers all of $out.
 #
+# A step may have a function build_of_NAME, which prints the code that it tests. If that step fails with status 1 or 4,
+# its verdict stands for the same NIGHT and code, because a second attempt might miss a rare failure.
+#
 # If the "report" step runs, its status is the script's exit status. Otherwise the script exits with the status of the
 # first failing step. A signal stops the current step, but the results so far are kept.
 set -uo pipefail
@@ -53,9 +56,25 @@ save() {
   exec tee "$1"
 }
 
+# has_verdict reports whether a step's directory holds a failure of this run that stands unless the code has changed.
+has_verdict() {
+  [ -n "${NIGHT:-}" ] && [ -f "$1/build" ] && grep -qsxF -- "$night" "$1/night" && grep -qsx '[14]' "$1/exit-status"
+}
+
 # record runs a step and saves its outcome in the format of report.Step.
 record() {
-  local keep=$out/steps/$prefix$1$shard began=$SECONDS PATH=$PATH
+  local keep=$out/steps/$prefix$1$shard began=$SECONDS PATH=$PATH build
+  if declare -F "build_of_$1" >/dev/null; then
+    build=$("build_of_$1")
+    # Compare only what is known. The end is missing if the client cannot be built, which is no evidence of a fix.
+    if has_verdict "$keep" && [[ $(<"$keep/build") == "$build"* ]]; then
+      status=$(<"$keep/exit-status")
+      echo "-- $1: status $status stands for night $night and this build; to run it again, use another NIGHT" >&2
+      return
+    fi
+    check_marks "$1"
+    reset "$keep" && echo "$build" >"$keep/build" || exit 2
+  fi
   "step_$1" > >(save "$keep/stdout") 2> >(save "$keep/stderr" >&2) || fail 2
   [ -z "$stopped" ] || fail 143
   check_marks "$1"
@@ -75,16 +94,21 @@ step_jobs() {
 
 step_report() { run "$ticketsim" report "$out" ${report_flags[@]+"${report_flags[@]}"}; }
 
-# mark removes the previous report and marks the given steps as unfinished. From then on, this run cannot pass unless
-# they all do, even if it is killed or the build fails.
+# reset empties a step's directory, and marks the step as unfinished.
+reset() {
+  mkdir -p "$1" && : >"$1/exit-status" && find "$1/" -mindepth 1 ! -name exit-status -delete &&
+    echo "$night" >"$1/night" && echo "$started" >"$1/began"
+}
+
+# mark removes the previous report and marks the given steps as unfinished, unless they have a verdict. From then on,
+# this run cannot pass unless they all do, even if it is killed or the build fails.
 mark() {
   local step dir
   rm -f "$out"/{summary.md,junit.xml,report.html,findings.json} || return
   for step; do
     [ "$step" != report ] && declare -F "step_$step" >/dev/null || continue
     dir=$out/steps/$prefix$step$shard
-    mkdir -p "$dir" && : >"$dir/exit-status" && find "$dir/" -mindepth 1 ! -name exit-status -delete &&
-      echo "$night" >"$dir/night" && echo "$started" >"$dir/began" || return
+    has_verdict "$dir" || reset "$dir" || return
   done
 }
 

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -254,6 +255,7 @@ run seeds --known cancel
 report OUT --night 1
 `,
 		"./a": `sweep --for 8h --night 1 --out OUT/a-\d+-shard-0 --client ./a --known cancel
+sweep --seeds 0..0 --shard 0/1 --client ./a
 run seeds --client ./a --known cancel
 report OUT --night 1 --client ./a
 `,
@@ -290,6 +292,35 @@ func TestEveryFailureIsPassedOn(t *testing.T) {
 	for status := 1; status <= 4; status++ {
 		requireStatus(t, status, nightly(repo, "1s"), append(env, "FAILING=report *", fmt.Sprint("STATUS=", status))...)
 	}
+}
+
+func TestViolationOfAStepStands(t *testing.T) {
+	const script = `[ "$1" != sweep ] || { echo "starting seed 0${BUILD:+, build $BUILD}"; exit 3; }; exit "$STATUS"`
+	repo, env := stubTool(t, script)
+	_, rebuilt := stubTool(t, script+" # another build")
+	for _, step := range []string{"explore", "regressions"} {
+		out := t.TempDir()
+		attempt := func(want int, more ...string) string {
+			t.Helper()
+			return requireStatus(t, want, nightly(repo, "1s", step),
+				slices.Concat(env, []string{"OUT=" + out, "NIGHT=1", "REGRESSIONS=seeds", "STATUS=0"}, more)...)
+		}
+		attempt(3, "STATUS=3")
+		attempt(1, "STATUS=1")
+		attempt(2, "SWEEP_FOR=soon")
+		require.Contains(t, attempt(1), "use another NIGHT")
+		require.Equal(t, "1\n", stepStatus(t, out, step))
+		attempt(0, "NIGHT=2")
+		attempt(1, "STATUS=1")
+		attempt(0, rebuilt[0])
+	}
+
+	// A custom client has a build of its own, which is unknown if the client does not compile.
+	env = append(env, "NIGHT=1", "REGRESSIONS=seeds", "CLIENT=./a")
+	requireStatus(t, 1, nightly(repo, "1s", "regressions"), append(env, "BUILD=a1", "STATUS=1")...)
+	requireStatus(t, 1, nightly(repo, "1s", "regressions"), append(env, "BUILD=a1", "STATUS=0")...)
+	requireStatus(t, 1, nightly(repo, "1s", "regressions"), append(env, "BUILD=", "STATUS=2")...)
+	requireStatus(t, 0, nightly(repo, "1s", "regressions"), append(env, "BUILD=b2", "STATUS=0")...)
 }
 
 func TestShardPassesOnItsFailure(t *testing.T) {

@@ -2,7 +2,7 @@
 #
 # In a public repository, it runs every night, and each machine sweeps for an hour. That takes about 17,000 minutes a
 # month, which are free there. A private repository has only 2,000 free minutes. So it runs every fifth night, with
-# sweeps of 8 minutes, and selftest.yml runs monthly: about 1,300 minutes a month together, builds included. To lift
+# sweeps of 8 minutes, and selftest.yml runs monthly: about 1,350 minutes a month together, builds included. To lift
 # both limits, set the repository variable FULL_SCHEDULE to true.
 #
 # GitHub disables the schedules of a public repository after 60 days without activity. To restart this one, run
@@ -19,8 +19,11 @@
 name: nightly
 on:
   schedule:
-    - cron: "17 22 1,6,11,16,21,26 * *" # less than a week apart, so that the caches stay
-    - cron: "18 22 2-5,7-10,12-15,17-20,22-25,27-31 * *" # skipped without the full schedule
+    # Without the full schedule, the first line sweeps, the second only keeps the caches, and the third is skipped. The
+    # first two are at most three days apart, so the caches stay even if GitHub drops one of those runs.
+    - cron: "17 22 1,6,11,16,21,26 * *"
+    - cron: "18 22 4,9,14,19,24,29 * *"
+    - cron: "18 22 2,3,5,7,8,10,12,13,15,17,18,20,22,23,25,27,28,30,31 * *"
   workflow_dispatch:
     inputs:
       drop:
@@ -34,7 +37,7 @@ env: # To test your own client, set CLIENT or DRIVER; see .ci/nightly.
   KNOWN: ""
   REGRESSIONS: ""
   SET_UP: "" # a command every job runs first, for example to build your driver
-  NIGHT: ${{ github.run_id }} # stays the same across "Re-run failed jobs"
+  NIGHT: ${{ github.run_id }} # stays the same across "Re-run failed jobs", so a finished sweep keeps its verdict
 jobs:
   sweep:
     if: >-
@@ -45,7 +48,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        shard: [0, 1, 2, 3, 4, 5, 6, 7]
+        shard: [0, 1, 2, 3, 4, 5, 6, 7] # the same as in the job keep
     env:
       JOB_COMPLETION_INDEX: ${{ strategy.job-index }}
       JOB_COMPLETIONS: ${{ strategy.job-total }}
@@ -55,14 +58,8 @@ jobs:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
-      - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
-        with:
-          go-version: 1.27.x
-          check-latest: true
-      - if: env.DRIVER != ''
-        uses: ./.github/actions/toolchains
-      - run: sh -c "$SET_UP"
       - uses: actions/cache/restore@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
+        if: ${{ !cancelled() }} # Whatever else fails, a run must use the cache to keep it.
         id: restore
         with:
           path: findings
@@ -79,6 +76,13 @@ jobs:
         run: find findings -mindepth 1 -maxdepth 1 -name "$(basename "$DROP")" -print -exec rm -r {} +
         env:
           DROP: ${{ inputs.drop }}
+      - uses: actions/setup-go@7a3fe6cf4cb3a834922a1244abfce67bcef6a0c5 # v6.2.0
+        with:
+          go-version: 1.27.x
+          check-latest: true
+      - if: env.DRIVER != ''
+        uses: ./.github/actions/toolchains
+      - run: sh -c "$SET_UP"
       - run: exec .ci/nightly sweep # exec lets the script receive the signal if the run is cancelled
       - uses: actions/cache/save@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
         if: always()
@@ -93,6 +97,23 @@ jobs:
           path: findings
           retention-days: 30
           overwrite: true # a rerun replaces the artifact
+  # Restoring a cache postpones its deletion by a week.
+  keep:
+    if: >-
+      github.event.repository.visibility != 'public' && vars.FULL_SCHEDULE != 'true' &&
+      startsWith(github.event.schedule, '18 22 4,')
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [0, 1, 2, 3, 4, 5, 6, 7]
+    steps:
+      - uses: actions/cache/restore@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
+        with:
+          path: findings
+          key: results-${{ strategy.job-index }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: results-${{ strategy.job-index }}-
   explore:
     if: >-
       github.event.repository.visibility == 'public' || vars.FULL_SCHEDULE == 'true' ||
