@@ -121,8 +121,9 @@ func exists(name string) bool {
 // interruptedFile is created by a scripted program once it has noticed a signal, if $CRASH is set.
 const interruptedFile = "interrupted"
 
-// failThenStall panics or exits, late enough for a batch to have many seeds, and again whenever it gets the same input.
-// The next step after the first failure, in any process, sends SIGTERM to the sweep and waits until it has noticed.
+// failThenStall panics or exits, late enough for a batch to have many seeds, and again whenever it gets the same input,
+// unless how is "exit-once". The next step after the first failure, in any process, sends SIGTERM to the sweep and
+// waits until it has noticed.
 func failThenStall(how, input string) {
 	if fatalInput == nil && stepsTaken.Add(1) == 50_000 {
 		fatalInput = []byte(input)
@@ -135,10 +136,10 @@ func failThenStall(how, input string) {
 			time.Sleep(10 * time.Millisecond)
 		}
 	}
-	if input != string(fatalInput) {
+	if input != string(fatalInput) || how == "exit-once" && exists("stalled") {
 		return
 	}
-	if how == "exit" {
+	if how != "panic" {
 		os.Exit(0)
 	}
 	panic("worn out")

@@ -101,6 +101,16 @@ func TestFailureInAWorkerOutlivesItsBatch(t *testing.T) {
 	}
 }
 
+// The signal arrives during the search for a crash that does not recur, so no seed stands for the failure.
+func TestCrashWithoutASeedOutlivesAStop(t *testing.T) {
+	const sweep = "ticketcrash sweep --scenario calm --ops 32 --jobs 1 --seeds 0..1000 --out out"
+	s := start(t, "export CRASH=exit-once-then-stall STEP_CPU=1h; "+sweep+"; exec "+sweep, "starting")
+	got, stdout, stderr := s.finish(t)
+	require.Equal(t, statusInternal, got, stderr)
+	require.Contains(t, stdout, "1,000 seeds of calm")
+	require.Contains(t, stderr, "before the sweep was stopped, and no seed has failed since")
+}
+
 func TestInterruptedRunSaysWhatIsLeft(t *testing.T) {
 	const files = `mkdir d; printf 'scenario calm\nverdict pass\nseeded\ndraws\n' | tee d/1.replay >d/2.replay; `
 	for target, want := range map[string]string{

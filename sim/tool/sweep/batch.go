@@ -133,8 +133,8 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 	if host.Reached(err) { // Count none of the seeds, because a continued sweep reruns the whole batch.
 		return w.observed, &LimitError{Err: err, Seeds: b.Seeds}
 	}
-	if err != nil {
-		sum.Add(&w.observed)
+	if errors.Is(err, session.ErrWorker) {
+		sum.UnconfirmedCrash = err.Error()
 	}
 	return sum, err
 }

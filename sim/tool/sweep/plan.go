@@ -121,6 +121,7 @@ func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
 		err = s.shrink(ctx, p.Workers, p.Watcher.Shrunk)
 	}
 	if !isLimit(err) && ctx.Err() == nil {
+		r.settle()
 		r.Verdict = new(p.Judge(r))
 	}
 	return r, cmp.Or(unlessInterrupted(err), s.save())

@@ -203,7 +203,7 @@ func (s *scheduler) keepFindingsAhead() {
 		return
 	}
 	for _, o := range s.ahead {
-		s.total.addUnconfirmed(o.sum.Failures()...)
+		s.total.Add(&Sum{Unconfirmed: o.sum.Failures(), UnconfirmedCrash: o.sum.UnconfirmedCrash})
 	}
 	if s.Progress != nil {
 		s.stopped = cmp.Or(s.stopped, s.Progress(&s.total))

@@ -58,6 +58,8 @@ type Sum struct {
 	// Unconfirmed holds the failures that a stopped sweep saw in seeds that it has not counted. It has one run for each
 	// ID, and is sorted by ID. When the seed is counted, its result replaces the entry, and is a failure too.
 	Unconfirmed []Finding `json:"unconfirmed,omitempty"`
+	// UnconfirmedCrash describes a crash of a worker process for which a stopped sweep has found no seed.
+	UnconfirmedCrash string `json:"unconfirmed_crash,omitempty"`
 
 	// Violations counts every violation by ID, including known violations and those that follow a run's first failure.
 	Violations map[string]Occurrences `json:"violations,omitempty"`
@@ -79,6 +81,7 @@ func (s *Sum) Add(other *Sum) {
 	}
 	s.addFindings(other.Findings...)
 	s.addUnconfirmed(other.Unconfirmed...)
+	s.UnconfirmedCrash = max(s.UnconfirmedCrash, other.UnconfirmedCrash)
 	for id, o := range other.Violations {
 		s.addViolation(id, o)
 	}

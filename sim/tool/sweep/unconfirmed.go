@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"fmt"
 	"slices"
 
 	"ticketing/sim"
@@ -47,6 +48,17 @@ func (t *Total) throughUnconfirmed() Range {
 		seeds.To = max(seeds.To, f.Example.Seed+1)
 	}
 	return seeds
+}
+
+// settle concludes what is still unconfirmed when the sweep finishes. If it has stopped early, the failures with a new
+// ID stay, because no finding stands for them.
+func (r *Result) settle() {
+	r.Unconfirmed = slices.DeleteFunc(r.Unconfirmed, func(f Finding) bool { return hasID(r.Findings, f.ID) })
+	if r.UnconfirmedCrash != "" && r.Stopped == nil && r.NumFindings() == 0 {
+		r.Stopped = fmt.Errorf("%w before the sweep was stopped, and no seed has failed since (%s)",
+			session.ErrWorker, r.UnconfirmedCrash)
+	}
+	r.UnconfirmedCrash = ""
 }
 
 // confirm returns the result to count for a run. If the seed has failed before, it fails even if this run does not.

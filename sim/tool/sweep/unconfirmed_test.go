@@ -114,3 +114,21 @@ func TestFileThatFailedBeforeAStopStillCounts(t *testing.T) {
 		require.True(t, findings[0].Fails())
 	}
 }
+
+func TestSweepThatEndsEarlyKeepsOnlyNewFailuresUnconfirmed(t *testing.T) {
+	failure := seedOf(t, true)
+	flags := Flags{Seeds: Range{From: failure.Seed, To: failure.Seed + 9}, FindingsMax: 1}
+	failure.Seed += 8
+	for symptom, want := range map[string]int{failure.Symptom: 0, "other": 1} {
+		failure.Symptom = symptom
+		plan := PlanOf(t.TempDir(), contended, flags, Inputs{Client: busy.built()})
+		busy.stoppedAfter(t, plan, failure)
+
+		r, err := plan.Run(t.Context())
+		require.NoError(t, err)
+		require.ErrorIs(t, r.Stopped, ErrFindingsMax)
+		require.Len(t, r.Unconfirmed, want)
+		require.Len(t, Findings(r), 1+want)
+		require.Len(t, replayNames(plan.Dir), 1+want)
+	}
+}
