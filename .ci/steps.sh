@@ -69,6 +69,7 @@ record() {
     # Compare only what is known. The end is missing if the client cannot be built, which is no evidence of a fix.
     if has_verdict "$keep" && [[ $(<"$keep/build") == "$build"* ]]; then
       status=$(<"$keep/exit-status")
+      cat "$keep/stdout"
       echo "-- $1: status $status stands for night $night and this build; to run it again, use another NIGHT" >&2
       return
     fi
@@ -128,10 +129,15 @@ check_marks() {
 # It ignores any Go workspace, which may belong to a project around this repository.
 compile() {
   local build=(env CGO_ENABLED=0 GOWORK=off go build -C "$root" -trimpath -o "$work/ticketsim")
+  # Go would mark the commit as modified for any untracked file, such as a saved report. That would be another build,
+  # in which this run's verdicts no longer stand.
+  local n=${GIT_CONFIG_COUNT:-0} config=()
+  [ -n "$(git -C "$root" ls-files --others --exclude-standard '*.go' 2>/dev/null)" ] ||
+    config=("GIT_CONFIG_COUNT=$((n + 1))" "GIT_CONFIG_KEY_$n=status.showUntrackedFiles" "GIT_CONFIG_VALUE_$n=no")
   # Try to embed VCS information so that findings include the commit. Skip this if there is no .git directory, because
   # Go would use an enclosing repository instead. If git fails, for example because another user owns the clone, build
   # without the information.
-  { [ -d "$root/.git" ] && "${build[@]}" -buildvcs=auto ./cmd/ticketsim 2>/dev/null; } ||
+  { [ -d "$root/.git" ] && env ${config[@]+"${config[@]}"} "${build[@]}" -buildvcs=auto ./cmd/ticketsim 2>/dev/null; } ||
     "${build[@]}" ./cmd/ticketsim || return
   [ "$ticketsim" = "$work/ticketsim" ] || { mkdir -p "$out" && mv -f "$work/ticketsim" "$ticketsim"; }
 }

@@ -219,6 +219,15 @@ func TestCheckoutStaysUntouched(t *testing.T) {
 	require.Empty(t, sh(project, "find findings ! -perm -664"))
 	require.Empty(t, sh(repo, "git status --porcelain --ignored"))
 
+	// An untracked file changes the build only if it is code.
+	version := func(name string) string {
+		sh(repo, "echo 'package main' >cmd/ticketsim/"+name)
+		defer sh(repo, "rm cmd/ticketsim/"+name)
+		return sh(project, `CLIENT=full "$REPO/.ci/nightly" report >/dev/null; findings/ticketsim --version`)
+	}
+	require.Contains(t, version("new.go"), "dirty")
+	require.NotContains(t, version("run.html"), "dirty")
+
 	// The full client is compiled from the working tree, which may be newer than the tool.
 	printed = sh(repo, "echo >>client/doc.go; '"+project+"/findings/ticketsim' sweep --client full --seeds 0..1")
 	require.True(t, strings.HasPrefix(printed, "starting seed 0, build "), printed)
@@ -311,7 +320,8 @@ func TestViolationOfAStepStands(t *testing.T) {
 		require.Contains(t, attempt(1), "use another NIGHT")
 		require.Equal(t, "1\n", stepStatus(t, out, step))
 		attempt(0, "NIGHT=2")
-		attempt(1, "STATUS=1")
+		attempt(4, "STATUS=4")
+		attempt(4)
 		attempt(0, rebuilt[0])
 	}
 
