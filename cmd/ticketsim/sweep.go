@@ -233,7 +233,8 @@ func (c *sweepCmd) reasons(r *sweep.Result) error {
 		stopped = outError(stopped)
 	}
 	err := errors.Join(stopped, checkSweep(r, c.namedChecks()...))
-	if s, _ := statusOf(err); s == statusInternal && r.NumFindings()+len(r.Unconfirmed) == 0 { // No single run shows the error.
+	hasRun := r.NumFindings()+len(r.Unconfirmed) > 0 // a single run may show the error
+	if s, _ := statusOf(err); s == statusInternal && !hasRun {
 		err = errors.Join(err, exitWith(s, "to repeat the sweep: %s", report.RepeatCommand(r)))
 	}
 	return err

@@ -19,8 +19,8 @@
 //
 // The header lines correspond to the fields of [File]; only scenario and verdict are required. The verdict line has the
 // form "verdict VERDICT [ID]". If the shrinker moved the run to another scenario, "shrunk-from SCENARIO SEED" replaces
-// the seed line. If a run is too long to record, its file contains a "seeded" line and no draws. For WebAssembly
-// guests, the header also includes one line per [Preemption]:
+// the seed line. If a run is too long to record, its file has a "seeded" line, and ends with "draws". For
+// WebAssembly guests, the header also includes one line per [Preemption]:
 //
 //	preemption 3 sync sync.__Mutex_.Lock in main.abort 1 2
 //

@@ -303,11 +303,13 @@ func TestEveryReplayFileIsListed(t *testing.T) {
 	}
 
 	r := &Report{Findings: Findings(results...)}
-	var text, markdown, data strings.Builder
+	var text, markdown, data, junit strings.Builder
 	WriteFindings(&text, r.Findings, nil, func(line string) string { return line + "\n" })
 	require.NoError(t, r.WriteSummary(&markdown))
 	require.NoError(t, r.WriteJSON(&data))
+	require.NoError(t, r.WriteJUnit(&junit))
 	for _, name := range names {
+		require.Contains(t, junit.String(), name)
 		require.Contains(t, text.String(), name)
 		require.Contains(t, markdown.String(), escapeMarkdown(name))
 		require.Contains(t, data.String(), strings.ReplaceAll(name, `\`, `\\`))

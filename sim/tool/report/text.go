@@ -177,6 +177,9 @@ func details(f *sweep.Finding) string {
 	if f.Runs > 0 {
 		text += trace.Wrap("    runs by scenario: "+runsByScenario(f), 8)
 	}
+	for _, name := range f.FailingFiles {
+		text += "    " + name + " fails\n"
+	}
 	return text
 }
 

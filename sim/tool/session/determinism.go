@@ -105,5 +105,9 @@ func Unrepeatable(first, second sim.Result) sim.Result {
 
 // describe returns a line of evidence about one of two runs that differ.
 func describe(ordinal string, r *sim.Result) string {
-	return fmt.Sprintf("%s run: %s in step %d, hash %v", ordinal, r.ID(), r.Step, r.Hash)
+	line := fmt.Sprintf("%s run: %s in step %d", ordinal, r.ID(), r.Step)
+	if r.Hash == 0 { // The run did not reach its end.
+		return line
+	}
+	return fmt.Sprint(line, ", hash ", r.Hash)
 }

@@ -61,7 +61,8 @@ func (s *store) saveFindings() error {
 	}
 	for _, f := range failures {
 		s.link(f)
-		if !f.SeedOnly || !slices.Contains(r.Written, f.ReplayFile) || slices.Contains(s.files[f.ID].tried, f.Example.Seed) {
+		isOwn := slices.Contains(r.Written, f.ReplayFile)
+		if !f.SeedOnly || !isOwn || slices.Contains(s.files[f.ID].tried, f.Example.Seed) {
 			continue
 		}
 		if err := s.saveDraws(f); err != nil {

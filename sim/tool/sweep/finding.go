@@ -150,7 +150,8 @@ func Ranked(findings []Finding) []Finding {
 			trueFirst(!isDeterminism(a), !isDeterminism(b)),
 			trueFirst(a.Runs > 0, b.Runs > 0),
 			trueFirst(!a.FaultyServer, !b.FaultyServer),
-			cmp.Compare(b.Runs, a.Runs))
+			cmp.Compare(b.Runs, a.Runs),
+			trueFirst(!a.SeedOnly, !b.SeedOnly))
 	})
 }
 

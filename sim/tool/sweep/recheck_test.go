@@ -49,9 +49,10 @@ func TestSeedThatFailsDifferentlyGetsAnotherFile(t *testing.T) {
 	path := filepath.Join(dir, "a.replay")
 	require.NoError(t, file.Save(path))
 	for range 2 {
-		require.Len(t, replayDir(t, dir, busy, ""), 1)
-		names := replayNames(dir)
+		findings, names := replayDir(t, dir, busy, ""), replayNames(dir)
+		require.Len(t, findings, 1)
 		require.Len(t, names, 2)
+		require.Equal(t, names[1], findings[0].ReplayFile)
 		require.Equal(t, file, load(t, names[0]))
 		requireDraws(t, names[1])
 	}

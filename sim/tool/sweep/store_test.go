@@ -90,6 +90,7 @@ func TestVerdictOfANightStands(t *testing.T) {
 				latest, err := ReadResult(plan.Dir, slices.Max(numbersIn(t, plan.Dir)))
 				require.NoError(t, err)
 				require.False(t, latest.Passed())
+				require.Equal(t, night != "" && (status == 1 || status == 4), latest.Verdict != nil)
 			}
 
 			var phases []Phase

@@ -132,3 +132,12 @@ func TestSweepThatEndsEarlyKeepsOnlyNewFailuresUnconfirmed(t *testing.T) {
 		require.Len(t, replayNames(plan.Dir), 1+want)
 	}
 }
+
+func TestAbandonedBatchBehindAnotherKeepsItsFailures(t *testing.T) {
+	abandoned := Sum{UnconfirmedCrash: "exit status 7"}
+	abandoned.addUnconfirmed(findingOf(&sim.Result{Seed: 9, Verdict: sim.Violation, Property: "match"}))
+	s := &scheduler{ahead: map[uint64]outcome{8: {sum: abandoned}}}
+	s.keepFindingsAhead()
+	require.Equal(t, abandoned.Unconfirmed, s.total.Unconfirmed)
+	require.Equal(t, abandoned.UnconfirmedCrash, s.total.UnconfirmedCrash)
+}
