@@ -40,3 +40,22 @@ func TestWorkersWaitForASlowBatch(t *testing.T) {
 		})
 	}
 }
+
+func TestContinuedSweepHasTheSameBatches(t *testing.T) {
+	batches := func(done uint64) (all []Range) {
+		s := &scheduler{batchSeeds: 8, unassigned: Range{From: 5, To: 305}}
+		s.Seeds, s.Done.Seeds = s.unassigned, done
+		for seeds := s.nextBatch(); seeds.Len() > 0; seeds = s.nextBatch() {
+			all = append(all, seeds)
+		}
+		return all
+	}
+	want := batches(0)
+	for done := uint64(0); len(want) > 0; done++ {
+		require.Equal(t, want, batches(done))
+		if want[0].From++; want[0].Len() == 0 {
+			want = want[1:]
+		}
+	}
+	require.Empty(t, batches(300))
+}

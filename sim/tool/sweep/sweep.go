@@ -81,7 +81,7 @@ func Run(ctx context.Context, o Options) (*Total, error) {
 	s := &scheduler{
 		Options:    o,
 		batchSeeds: seedsPerBatch(max(1, runner.Adapter.Cost), o.Ops),
-		unassigned: Range{From: o.Seeds.From + o.Done.Seeds, To: o.Seeds.To},
+		unassigned: o.Seeds,
 		ahead:      map[uint64]outcome{},
 		total:      Total{Code: code, Spec: o.Spec, Known: o.Known, First: o.Seeds.From},
 	}
@@ -114,7 +114,7 @@ type scheduler struct {
 
 	mu         sync.Mutex
 	changed    sync.Cond          // wakes the workers that wait for capacity in ahead
-	unassigned Range              // seeds not yet handed to a worker
+	unassigned Range              // the seeds after the latest batch
 	ahead      map[uint64]outcome // finished batches that wait for an earlier one, by first seed
 	total      Total
 	stopped    error // the reason to stop early, or nil
@@ -159,15 +159,26 @@ func (s *scheduler) assign(ctx context.Context, seeds *Range) bool {
 		case seeds.Len() > 0:
 			return true
 		case len(s.ahead) < batchesAheadMax*s.Workers:
-			// Batches start small and grow, so that even a short sweep keeps all workers busy.
-			size := min(s.batchSeeds, 1+(s.unassigned.From-s.Seeds.From)/16)
-			*seeds = s.unassigned.head(size)
-			s.unassigned.From = seeds.To
+			*seeds = s.nextBatch()
 			return seeds.Len() > 0
 		}
 		s.changed.Wait()
 	}
 	return false
+}
+
+// nextBatch removes the next batch from the unassigned seeds. A limit stops a sweep at the end of a batch, so a
+// continued sweep must have the same batches, even if a crash has left it in the middle of one.
+func (s *scheduler) nextBatch() (seeds Range) {
+	done := s.Seeds.From + s.Done.Seeds
+	for {
+		// Batches start small and grow, so that even a short sweep keeps all workers busy.
+		seeds = s.unassigned.head(min(s.batchSeeds, 1+(s.unassigned.From-s.Seeds.From)/16))
+		s.unassigned.From = seeds.To
+		if seeds.To > done || seeds.Len() == 0 {
+			return Range{From: min(max(seeds.From, done), seeds.To), To: seeds.To}
+		}
+	}
 }
 
 // record stores the outcome of the batch that starts at the given seed. It then adds every batch whose predecessors
