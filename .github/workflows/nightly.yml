@@ -19,11 +19,8 @@
 name: nightly
 on:
   schedule:
-    # Without the full schedule, the first line sweeps, the second only keeps the caches, and the third is skipped. The
-    # first two are at most three days apart, so the caches stay even if GitHub drops one of those runs.
-    - cron: "17 22 1,6,11,16,21,26 * *"
-    - cron: "18 22 4,9,14,19,24,29 * *"
-    - cron: "18 22 2,3,5,7,8,10,12,13,15,17,18,20,22,23,25,27,28,30,31 * *"
+    - cron: "17 22 1,6,11,16,21,26 * *" # keep-findings.yml fills the gaps, so that the caches stay
+    - cron: "18 22 2-5,7-10,12-15,17-20,22-25,27-31 * *" # skipped without the full schedule
   workflow_dispatch:
     inputs:
       drop:
@@ -48,7 +45,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        shard: [0, 1, 2, 3, 4, 5, 6, 7] # the same as in the job keep
+        shard: [0, 1, 2, 3, 4, 5, 6, 7] # the same as in keep-findings.yml
     env:
       JOB_COMPLETION_INDEX: ${{ strategy.job-index }}
       JOB_COMPLETIONS: ${{ strategy.job-total }}
@@ -97,23 +94,6 @@ jobs:
           path: findings
           retention-days: 30
           overwrite: true # a rerun replaces the artifact
-  # Restoring a cache postpones its deletion by a week.
-  keep:
-    if: >-
-      github.event.repository.visibility != 'public' && vars.FULL_SCHEDULE != 'true' &&
-      startsWith(github.event.schedule, '18 22 4,')
-    runs-on: ubuntu-24.04
-    timeout-minutes: 5
-    strategy:
-      fail-fast: false
-      matrix:
-        shard: [0, 1, 2, 3, 4, 5, 6, 7]
-    steps:
-      - uses: actions/cache/restore@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
-        with:
-          path: findings
-          key: results-${{ strategy.job-index }}-${{ github.run_id }}-${{ github.run_attempt }}
-          restore-keys: results-${{ strategy.job-index }}-
   explore:
     if: >-
       github.event.repository.visibility == 'public' || vars.FULL_SCHEDULE == 'true' ||
