@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -66,7 +67,18 @@ func TestShardReportsAMissingCache(t *testing.T) {
 	require.Regexp(t, "(?s)Shard 3 started without its cache.*`gh cache delete results-3-77-1`", string(written))
 }
 
-const nightly, selftest = "../../.github/workflows/nightly.yml", "../../.github/workflows/selftest.yml"
+const (
+	nightly      = "../../.github/workflows/nightly.yml"
+	keepFindings = "../../.github/workflows/keep-findings.yml"
+	selftest     = "../../.github/workflows/selftest.yml"
+)
+
+func TestBothWorkflowsRestoreTheCachesFirst(t *testing.T) {
+	for _, pattern := range []string{`shard: \[(.*)]`, `restore-keys: (.*)`, `(cache/restore|setup-go|toolchains|\$SET_UP)`} {
+		first := regexp.MustCompile(`(?s:\A.*?)` + pattern)
+		require.Equal(t, wordsOf(t, keepFindings, first), wordsOf(t, nightly, first))
+	}
+}
 
 // A private repository has 2,000 minutes a month, and needs some of them for changes.
 func TestPrivateScheduleFitsTheFreeMinutes(t *testing.T) {
@@ -97,12 +109,16 @@ func TestPrivateScheduleFitsTheFreeMinutes(t *testing.T) {
 	shards := len(wordsOf(t, nightly, regexp.MustCompile(`shard: \[(.*)]`)))
 	sweep := number(wordsOf(t, nightly, regexp.MustCompile(`SWEEP_FOR: .* \|\| '(\d+)m'`))[0])
 	total := len(nights)*(shards*(sweep+shardOverhead)+explore+report) + len(days(selftest))*wholeSelftest
-	require.LessOrEqual(t, total, 1500)
+	keeps := strings.Split(wordsOf(t, keepFindings, regexp.MustCompile(`cron: "\d+ \d+ (\S+) \* \*"`))[0], ",")
+	require.LessOrEqual(t, total+len(keeps)*shards, 1500) // A job costs at least a minute.
 
-	previous := number(nights[len(nights)-1]) - 31
-	for _, day := range nights {
-		require.Less(t, number(day)-previous, 7, "GitHub deletes a cache that is unused for a week")
-		previous = number(day)
+	gap := 0
+	for day := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC); day.Year() < 2029; day = day.AddDate(0, 0, 1) {
+		gap++
+		require.Less(t, 2*gap, 7, "GitHub may drop a run, and deletes a cache that is unused for a week: %v", day)
+		if slices.Contains(slices.Concat(nights, keeps), strconv.Itoa(day.Day())) {
+			gap = 0
+		}
 	}
 }
 

@@ -2,7 +2,7 @@
 #
 # In a public repository, it runs every night, and each machine sweeps for an hour. That takes about 17,000 minutes a
 # month, which are free there. A private repository has only 2,000 free minutes. So it runs every fifth night, with
-# sweeps of 8 minutes, and selftest.yml runs monthly: about 1,350 minutes a month together, builds included. To lift
+# sweeps of 8 minutes, and selftest.yml runs monthly: about 1,300 minutes a month together, builds included. To lift
 # both limits, set the repository variable FULL_SCHEDULE to true.
 #
 # GitHub disables the schedules of a public repository after 60 days without activity. To restart this one, run
