@@ -11,7 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
+	"io/fs"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
@@ -30,7 +30,7 @@ type Format struct {
 // form "line N: reason". If in is a file that is too long, Read parses none of it, and the error names no line.
 func (f Format) Read(in io.Reader, parse func(line string, number int) error) error {
 	errTooLong := fmt.Errorf("the file is longer than %d bytes", f.BytesMax)
-	if file, ok := in.(*os.File); ok && f.isTooLong(file) {
+	if file, ok := in.(storedFile); ok && f.isTooLong(file) {
 		return errTooLong
 	}
 
@@ -69,9 +69,15 @@ func decode(in io.Reader) io.Reader {
 	return transform.NewReader(in, unicode.BOMOverride(transform.Nop))
 }
 
+// A storedFile can be measured before it is read, as an *os.File can.
+type storedFile interface {
+	fs.File
+	io.ReaderAt
+}
+
 // isTooLong reports whether a file's text exceeds the limit, without keeping any of it. The size alone cannot tell,
 // because UTF-16 takes up to twice as many bytes.
-func (f Format) isTooLong(file *os.File) bool {
+func (f Format) isTooLong(file storedFile) bool {
 	info, err := file.Stat()
 	if err != nil || info.Size() <= f.BytesMax {
 		return false
