@@ -98,9 +98,9 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 	if r.Fuzzed { // We do not know which known violations the fuzzed runs hit, so keep the whole list.
 		f.ReplayKnown = runner.Known
 	}
-	switch err := session.Untestable(&r.Result); {
-	case err != nil:
-		f.Replay, f.Note = session.Unreadable, s.path(name)+": "+err.Error()
+	switch untestable := session.Untestable(&r.Result); {
+	case untestable != nil:
+		f.Replay, f.Note = session.Unreadable, s.path(name)+": "+untestable.Error()
 		return f, nil, nil
 	case r.State == session.Unreadable:
 		f.Note = s.path(name) + ": " + r.Why + "; move it to the directory for that client"

@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -56,4 +57,16 @@ func TestSeedThatFailsDifferentlyGetsAnotherFile(t *testing.T) {
 		require.Equal(t, file, load(t, names[0]))
 		requireDraws(t, names[1])
 	}
+}
+
+func TestDrawsThatCannotBeSavedAreAnError(t *testing.T) {
+	file := replay.OfSeed(new(seedOf(t, true)))
+	file.Step++ // so that the file needs a new comment
+	plan := PlanOf(t.TempDir(), contended, Flags{}, Inputs{Client: busy.built()})
+	plan.Comment = func(*session.Session, *replay.File, *sim.Result) (string, error) { return "", os.ErrInvalid }
+	require.NoError(t, file.Save(filepath.Join(plan.Dir, "a.replay")))
+
+	r, err := plan.Run(t.Context())
+	require.ErrorIs(t, err, os.ErrInvalid)
+	require.True(t, r.Replayed[0].Fails())
 }
