@@ -40,6 +40,7 @@ func (b batch) Run(primary, verifier *worker.Runner, failed func(*sim.Result)) (
 // sweep's first seeds and a sample of the others on the verifier, if they pass. It passes the first run of each finding
 // to the failed function.
 func (b batch) runOn(primary, verifier *worker.Runner, failed func(*sim.Result)) (sum Sum, err error) {
+	primary.TakeProbes() // Leave out the runs since the last batch, such as the rerun of a seed that crashed.
 	first, second := session.On(primary, b.Known), session.On(verifier, b.Known)
 	failedIfNew := func(res *sim.Result) {
 		if res.Fails() && !slices.ContainsFunc(sum.Findings, func(f Finding) bool { return f.ID == res.ID() }) {

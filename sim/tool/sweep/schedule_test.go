@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
+
+	"ticketing/sim"
 )
 
 // If one batch is slow, the other workers run only a bounded distance ahead, and the total waits for it.
@@ -58,4 +60,21 @@ func TestContinuedSweepHasTheSameBatches(t *testing.T) {
 		}
 	}
 	require.Empty(t, batches(300))
+}
+
+// Otherwise the counts would depend on which worker runs the next batch, and on whether the sweep is stopped first.
+func TestBatchCountsOnlyItsOwnProbes(t *testing.T) {
+	w := newBatchRunner(correct.client, "")
+	defer w.close()
+	spec, err := w.primary.Spec(contended)
+	require.NoError(t, err)
+	b := batch{Spec: spec, Seeds: Range{To: 1}}
+	want, err := w.run(b)
+	require.NoError(t, err)
+
+	_, err = w.primary.Run(7, sim.Config{Spec: spec})
+	require.NoError(t, err)
+	got, err := w.run(b)
+	require.NoError(t, err)
+	require.Equal(t, want.Probes, got.Probes)
 }
