@@ -94,6 +94,10 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 	if err != nil && !r.State.Fails() {
 		return f, r.Others, err
 	}
+	isOwn := slices.Contains(s.result.Written, name)
+	if isOwn && file.Seeded && r.State == session.FailsDifferently { // The sweep reports that when it counts the seed.
+		r.State = session.NotReproduced
+	}
 	f.Replay, f.Note, f.ReplayKnown = r.State, r.Why, r.Result.Known
 	if r.Fuzzed { // We do not know which known violations the fuzzed runs hit, so keep the whole list.
 		f.ReplayKnown = runner.Known
@@ -118,7 +122,7 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 	}
 
 	saved := savedFile{name: name, known: f.ReplayKnown, seedOnly: file.Seeded, seed: file.Seed}
-	if slices.Contains(s.result.Written, name) { // It keeps its finding even if the client fails only now and then.
+	if isOwn { // It keeps its finding even if the client fails only now and then.
 		s.files[file.ID()] = saved
 	} else if r.State == session.StillFails {
 		saved.run = abridge(r.Result)

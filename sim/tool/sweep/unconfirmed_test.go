@@ -141,3 +141,18 @@ func TestAbandonedBatchBehindAnotherKeepsItsFailures(t *testing.T) {
 	require.Equal(t, abandoned.Unconfirmed, s.total.Unconfirmed)
 	require.Equal(t, abandoned.UnconfirmedCrash, s.total.UnconfirmedCrash)
 }
+
+// A run may crash after it has failed a check, which then takes precedence.
+func TestUnconfirmedFailureThatGetsAnotherID(t *testing.T) {
+	failure := seedOf(t, true)
+	failure.Symptom = "other"
+	flags := Flags{Seeds: Range{From: failure.Seed, To: failure.Seed + 1}}
+	plan := PlanOf(t.TempDir(), contended, flags, Inputs{Client: busy.built()})
+	busy.stoppedAfter(t, plan, failure)
+
+	r, err := plan.Run(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, r.Replayed)
+	require.True(t, r.Findings[0].Shrunk)
+	require.Equal(t, []string{Findings(r)[0].ReplayFile}, replayNames(plan.Dir))
+}
