@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -198,8 +197,6 @@ func (l *loop) secure(ctx context.Context, stream net.Conn, addr string) (net.Co
 		if err != nil {
 			host = addr
 		}
-		// A certificate names an IPv6 address without its zone, which has a meaning only on this machine.
-		host, _, _ = strings.Cut(host, "%")
 		config = config.Clone()
 		config.ServerName = host
 	}
