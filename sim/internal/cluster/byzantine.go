@@ -178,7 +178,7 @@ func (b *byzantine) chooseAllowed(all []tampering) int {
 }
 
 // oneOf picks one of the options uniformly at random. The name labels the draw in replay files.
-func oneOf[T any](b *byzantine, name string, options ...T) T {
+func (b *byzantine) oneOf[T any](name string, options ...T) T {
 	return options[b.choose(name, len(options))]
 }
 
@@ -249,7 +249,7 @@ func (b *byzantine) otherOwner() {
 // otherKey sends the reply with the wrong key. It picks one of the workload's keys at random, falling back to an unused
 // key if it happens to pick the correct one.
 func (b *byzantine) otherKey() {
-	b.field = append(b.field[:0], oneOf(b, "byzantine.key", b.p.Keys...)...)
+	b.field = append(b.field[:0], b.oneOf("byzantine.key", b.p.Keys...)...)
 	if bytes.Equal(b.field, b.honest.Key) {
 		b.field = append(b.field[:0], "absent"...)
 	}
@@ -272,7 +272,7 @@ func (b *byzantine) otherToken() {
 func (b *byzantine) otherOp() {
 	switch b.honest.Op {
 	case wire.OpGranted:
-		b.forged.Op = oneOf(b, "byzantine.op", wire.OpTimedOut, wire.OpBusy, wire.OpReleased)
+		b.forged.Op = b.oneOf("byzantine.op", wire.OpTimedOut, wire.OpBusy, wire.OpReleased)
 	case wire.OpTimedOut:
 		b.forged.Op = wire.OpBusy
 	case wire.OpBusy:

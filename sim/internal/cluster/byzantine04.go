@@ -53,7 +53,7 @@ func (b *byzantine) writeBeforeHonest04(m wire.Message) {
 // farID returns id with one high bit flipped. The result matches no request, but a client that compares or decodes only
 // the low bits will mistake it for id.
 func (b *byzantine) farID(id uint64) uint64 {
-	return id ^ 1<<oneOf(b, "byzantine.bit", 32, 24, 31, 48, 63)
+	return id ^ 1<<b.oneOf("byzantine.bit", 32, 24, 31, 48, 63)
 }
 
 // otherID sends the reply with an unused ID, leaving the real request unanswered.
@@ -69,21 +69,21 @@ func (b *byzantine) otherKindFirst() {
 	if b.answersRelease() {
 		ops = []wire.Op{wire.OpGranted, wire.OpTimedOut, wire.OpBusy}
 	}
-	b.forged.Op = oneOf(b, "byzantine.op", ops...)
+	b.forged.Op = b.oneOf("byzantine.op", ops...)
 	b.writeBeforeHonest04(b.forged)
 }
 
 // unknownOp04 precedes the reply with a copy whose opcode is zeroed or has its high bit set.
 func (b *byzantine) unknownOp04() {
 	bad := append(b.out, b.frame...)
-	bad[0] ^= oneOf(b, "byzantine.op", 0x80, bad[0])
+	bad[0] ^= b.oneOf("byzantine.op", 0x80, bad[0])
 	b.writeBeforeHonest(bad)
 }
 
 // wrongLength precedes the reply with a copy whose body is a byte too long, a byte too short, or empty.
 func (b *byzantine) wrongLength() {
 	size := len(b.frame) - wire04.HeaderSize
-	size = oneOf(b, "byzantine.size", size+1, size-1, 0)
+	size = b.oneOf("byzantine.size", size+1, size-1, 0)
 	bad := append(append(b.out, b.frame...), 0)
 	bad[wire04.HeaderSize-1] = byte(size)
 	b.writeBeforeHonest(bad[:wire04.HeaderSize+size])
@@ -101,7 +101,7 @@ func (b *byzantine) oversized04() {
 // another kind of request. We report the forgery to the checkers, because a valid code would convince the client that
 // its request was not executed.
 func (b *byzantine) errorFirst04() {
-	code := oneOf(b, "byzantine.code", wire04.CodeBadKey, wire04.CodeBadLease, wire04.CodeBadToken,
+	code := b.oneOf("byzantine.code", wire04.CodeBadKey, wire04.CodeBadLease, wire04.CodeBadToken,
 		wire04.CodeBadKeySet, wire03.CodeNoLeader, "unknown")
 	b.forged = wire.Message{Op: wire.OpError, ID: b.honest.ID, Text: []byte(code)}
 	b.writeForgedBeforeHonest()
@@ -117,7 +117,7 @@ func (b *byzantine) noticeFirst04() {
 // identifies a node by its index (Message.Slot). The frame carries an out-of-range index, NoSlot, or the sender's own.
 func (b *byzantine) foreignLeader04() {
 	own := uint8(b.servers.server.Sessions[b.conn].Node)
-	leader := oneOf(b, "byzantine.foreign-leader", uint8(b.p.Nodes), wire04.NoSlot-1, wire04.NoSlot, own)
+	leader := b.oneOf("byzantine.foreign-leader", uint8(b.p.Nodes), wire04.NoSlot-1, wire04.NoSlot, own)
 	if b.choose("byzantine.op", 2) == 0 {
 		b.writeBeforeHonest04(wire.Message{Op: wire.OpNotice, Slot: leader})
 		return

@@ -55,7 +55,7 @@ func (b *byzantine) taintAndComplete(out []byte) []byte {
 // unknownOp precedes the reply with a copy whose opcode has its case flipped, has its high bit set, or is zeroed.
 func (b *byzantine) unknownOp() {
 	bad := append(b.out, b.frame...)
-	bad[0] ^= oneOf(b, "byzantine.op", 0x20, 0x80, bad[0])
+	bad[0] ^= b.oneOf("byzantine.op", 0x20, 0x80, bad[0])
 	b.writeBeforeHonest(b.taintAndComplete(bad))
 }
 
@@ -67,7 +67,7 @@ func (b *byzantine) malformed() {
 		return
 	}
 
-	b.field = append(append(b.field[:0], b.honest.Key...), oneOf(b, "byzantine.malformed", "\r", " 7", " ", "\xc3")...)
+	b.field = append(append(b.field[:0], b.honest.Key...), b.oneOf("byzantine.malformed", "\r", " 7", " ", "\xc3")...)
 	b.forged.Key = b.field
 	b.writeBeforeHonest(b.taintAndComplete(wire03.Append(b.out, &b.forged)))
 }
@@ -97,8 +97,8 @@ func (b *byzantine) corrupt() {
 //   - Sometimes the node stops sending at the limit, before the frame is complete. The client must reject the frame
 //     without waiting for its terminator.
 func (b *byzantine) oversized() {
-	excess := oneOf(b, "byzantine.size", -1, 0, 1, 2)
-	op := oneOf(b, "byzantine.op", wire.OpNotice, wire.OpMoved)
+	excess := b.oneOf("byzantine.size", -1, 0, 1, 2)
+	op := b.oneOf("byzantine.op", wire.OpNotice, wire.OpMoved)
 	out := appendText(b.out, op, padding[:wire03.MaxAddr+excess])
 	if excess == 2 {
 		b.write(out[:wire03.MaxFrame])
@@ -116,7 +116,7 @@ func (b *byzantine) truncated() {
 // withError sends an error frame in the same write as the reply. The client must use the reply only if it comes first.
 // Half the time the error code is slightly misspelled, and the client must not mistake it for the real code.
 func (b *byzantine) withError() {
-	code := oneOf(b, "byzantine.code", "internal", "no_leader", "not_active", "auth_failed", "NO_LEADER")
+	code := b.oneOf("byzantine.code", "internal", "no_leader", "not_active", "auth_failed", "NO_LEADER")
 	b.field = append(b.field[:0], code...)
 	if b.choose("byzantine.near-code", 2) == 1 {
 		b.field = b.appendNear(b.field[:0], []byte(code))
@@ -136,7 +136,7 @@ func (b *byzantine) noticeFirst() {
 
 // anyAddr returns a random node's address.
 func (b *byzantine) anyAddr() string {
-	return oneOf(b, "nemesis.named-leader", b.advertisedAddrs()...)
+	return b.oneOf("nemesis.named-leader", b.advertisedAddrs()...)
 }
 
 // foreignLeader precedes the reply with a leader notice or redirect that contains an address the client must not
@@ -145,11 +145,11 @@ func (b *byzantine) foreignLeader() {
 	node := int(b.servers.server.Sessions[b.conn].Node)
 	addrs := b.advertisedAddrs()
 	own, next, third := addrs[node], addrs[(node+1)%b.p.Nodes], addrs[(node+2)%b.p.Nodes]
-	addr := oneOf(b, "byzantine.foreign-leader",
+	addr := b.oneOf("byzantine.foreign-leader",
 		[]byte("evil:1"), b.capitalize(third), []byte("n0:01"), []byte("n0:1."), []byte("[n0]:1"), []byte(own))
 
 	out := b.out
-	op := oneOf(b, "byzantine.op", wire.OpNotice, wire.OpMoved)
+	op := b.oneOf("byzantine.op", wire.OpNotice, wire.OpMoved)
 	hintFirst := op == wire.OpMoved && string(addr) == own || b.chance("byzantine.hint-first", 7*choice.ProbOne/8)
 	if hintFirst && b.p.Nodes > 1 {
 		// Send a usable leader hint first, to test that a bad address does not overwrite it. Without a hint the client
@@ -172,7 +172,7 @@ func (b *byzantine) capitalize(addr string) []byte {
 
 // oddFrameFirst precedes the reply with one of oddFrames.
 func (b *byzantine) oddFrameFirst() {
-	odd := oneOf(b, "byzantine.odd-frame", oddFrames...)
+	odd := b.oneOf("byzantine.odd-frame", oddFrames...)
 	b.writeBeforeHonest(b.taintAndComplete(wire03.Append(b.out, &odd)))
 }
 

@@ -20,7 +20,7 @@ func (b *byzantine) nearMiss() {
 	switch drawn := b.choose("byzantine.missed", 8); {
 	case drawn >= 6:
 		b.field = b.appendNear(b.field[:0], []byte(b.anyAddr()))
-		*m = wire.Message{Op: oneOf(b, "byzantine.op", wire.OpMoved, wire.OpNotice), Text: b.field}
+		*m = wire.Message{Op: b.oneOf("byzantine.op", wire.OpMoved, wire.OpNotice), Text: b.field}
 	case drawn >= 4 && b.hasToken():
 		m.Token = b.nearNumber(m.Token)
 	case drawn >= 2 && b.hasOwner():
@@ -49,7 +49,7 @@ func (b *byzantine) nearNumber(n uint64) uint64 {
 		return n ^ lineFeed<<56
 	}
 	// Flip one bit, usually at the boundary of a narrower integer type.
-	return n ^ 1<<oneOf(b, "byzantine.bit", 1, 8, 16, 31, 32, 48, 63)
+	return n ^ 1<<b.oneOf("byzantine.bit", 1, 8, 16, 31, 32, 48, 63)
 }
 
 // appendNear appends a slightly altered copy of word to dst. It may shorten, extend or rotate the word, or change a

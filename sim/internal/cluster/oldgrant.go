@@ -31,7 +31,7 @@ func (b *byzantine) maybeRepeatOldGrant(c int32) {
 	//     a high-water mark. If the mark is too low, this grant is the first to lose that protection.
 	//   - A random grant covers any other bugs.
 	const atRandom = -1
-	holder := oneOf(b, "byzantine.any-old-grant", oldest, atRandom, newest)
+	holder := b.oneOf("byzantine.any-old-grant", oldest, atRandom, newest)
 	if holder == atRandom {
 		holds := func(k int) bool { return s.callerHoldsLock(client, k) }
 		holder = b.chooseWhere("byzantine.which-grant", b.p.allCallers(), holds)

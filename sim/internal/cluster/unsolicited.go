@@ -37,7 +37,7 @@ func (b *byzantine) unsolicited03(f fault.Fault) {
 	// unavailable.
 	const holdersToken, newToken, earlierToken = 0, 1, 2
 	l := &s.Locks[key]
-	switch kind := oneOf(b, "byzantine.token", holdersToken, newToken, earlierToken); {
+	switch kind := b.oneOf("byzantine.token", holdersToken, newToken, earlierToken); {
 	case b.draws(fault.ByzantineOwnGrant) && b.forgeOwnGrant():
 		f = fault.ByzantineOwnGrant
 	case kind == holdersToken && l.Held:
@@ -115,8 +115,8 @@ func (b *byzantine) recentToken() uint64 {
 // before, during or after the real release of that token.
 func (b *byzantine) sendReleaseReply() {
 	b.injectHere(fault.ByzantineReleaseReply)
-	b.forged = wire.Message{Op: oneOf(b, "byzantine.op", wire.OpNotFound, wire.OpReleased)}
-	b.field = append(b.field[:0], oneOf(b, "byzantine.key", b.p.Keys...)...)
+	b.forged = wire.Message{Op: b.oneOf("byzantine.op", wire.OpNotFound, wire.OpReleased)}
+	b.field = append(b.field[:0], b.oneOf("byzantine.key", b.p.Keys...)...)
 	b.forged.Key = b.field
 	b.forged.Token = b.recentToken()
 	b.taint(&b.forged)
@@ -131,7 +131,7 @@ func (b *byzantine) sendReleaseReply() {
 func (b *byzantine) answerLeaderCheck(conn int32, check *wire.Message) {
 	b.conn = conn
 	b.forged = *check
-	b.forged.Op = oneOf(b, "byzantine.op", wire.OpNotFound, wire.OpReleased)
+	b.forged.Op = b.oneOf("byzantine.op", wire.OpNotFound, wire.OpReleased)
 	b.taint(&b.forged)
 	b.write(wire03.Append(b.out, &b.forged))
 }

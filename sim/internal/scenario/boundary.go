@@ -30,9 +30,9 @@ func boundaryValues(p *builder) {
 	names(p)
 
 	// Start just below the limits of int32, uint32, float64, int64 and uint64, or with bytes that resemble frame ends.
-	p.Server.FirstToken = oneOf[uint64](p, "scenario.first-token", 0, 0, 1<<31-4, 1<<32-4, 1<<53-4, 1<<63-4,
+	p.Server.FirstToken = p.oneOf[uint64]("scenario.first-token", 0, 0, 1<<31-4, 1<<32-4, 1<<53-4, 1<<63-4,
 		1<<64-1<<40, lineFeeds-4)
-	p.Core.OwnerBase = oneOf[uint64](p, "scenario.owner-base", 0, 1<<63-4, 1<<64-3, lineFeeds-4)
+	p.Core.OwnerBase = p.oneOf[uint64]("scenario.owner-base", 0, 1<<63-4, 1<<64-3, lineFeeds-4)
 	if p.rarely("scenario.old", 16) {
 		longUptime(p)
 	}
@@ -47,24 +47,24 @@ func longDurations(p *builder) {
 	p.defaultOptions = false // The default heartbeat would fire thousands of times during one wait.
 	w := &p.Workload
 	o := &p.Core
-	w.WaitsMax = oneOf[uint32](p, "scenario.slow-wait", millisMax, lineFeedMillis, w.WaitsMax)
-	w.LeaseMax = oneOf[uint32](p, "scenario.slow-lease", millisMax, lineFeedMillis, w.LeaseMax)
-	w.LeaseMin = oneOf(p, "scenario.slow-leases", w.LeaseMin, w.LeaseMax)
-	w.Hold = window(0, oneOf(p, "scenario.slow-hold", time.Second, hour, day))
+	w.WaitsMax = p.oneOf[uint32]("scenario.slow-wait", millisMax, lineFeedMillis, w.WaitsMax)
+	w.LeaseMax = p.oneOf[uint32]("scenario.slow-lease", millisMax, lineFeedMillis, w.LeaseMax)
+	w.LeaseMin = p.oneOf("scenario.slow-leases", w.LeaseMin, w.LeaseMax)
+	w.Hold = window(0, p.oneOf("scenario.slow-hold", time.Second, hour, day))
 
-	o.Backoff = oneOf(p, "scenario.slow-back-off", o.Backoff, equalBackoffs(time.Second, hour),
+	o.Backoff = p.oneOf("scenario.slow-back-off", o.Backoff, equalBackoffs(time.Second, hour),
 		equalBackoffs(hour, hour))
-	o.Grace = oneOf(p, "scenario.slow-grace", o.Grace, hour)
-	o.ReplyStall = oneOf(p, "scenario.slow-stall", o.ReplyStall, hour)
-	o.DialTimeout = oneOf(p, "scenario.slow-dial", o.DialTimeout, hour)
-	o.WriteStall = oneOf(p, "scenario.slow-write", o.WriteStall, hour)
-	o.ConnectTimeout = oneOf(p, "scenario.slow-connect", o.ConnectTimeout, hour)
-	o.CancelGrace = oneOf(p, "scenario.slow-cancel", o.CancelGrace, hour)
-	o.CloseGrace = oneOf(p, "scenario.slow-close", o.CloseGrace, hour)
-	o.LaneTimeout = oneOf(p, "scenario.slow-lane", o.LaneTimeout, hour)
-	o.DialSpacing = oneOf(p, "scenario.slow-spacing", o.DialSpacing, hour)
+	o.Grace = p.oneOf("scenario.slow-grace", o.Grace, hour)
+	o.ReplyStall = p.oneOf("scenario.slow-stall", o.ReplyStall, hour)
+	o.DialTimeout = p.oneOf("scenario.slow-dial", o.DialTimeout, hour)
+	o.WriteStall = p.oneOf("scenario.slow-write", o.WriteStall, hour)
+	o.ConnectTimeout = p.oneOf("scenario.slow-connect", o.ConnectTimeout, hour)
+	o.CancelGrace = p.oneOf("scenario.slow-cancel", o.CancelGrace, hour)
+	o.CloseGrace = p.oneOf("scenario.slow-close", o.CloseGrace, hour)
+	o.LaneTimeout = p.oneOf("scenario.slow-lane", o.LaneTimeout, hour)
+	o.DialSpacing = p.oneOf("scenario.slow-spacing", o.DialSpacing, hour)
 
-	burst := oneOf(p, "scenario.slow-burst", 12*time.Second, 2*hour, 2*day)
+	burst := p.oneOf("scenario.slow-burst", 12*time.Second, 2*hour, 2*day)
 	p.Nemesis.Burst = window(burst/4, burst)
 	p.Nemesis.Every = window(10*ms, burst/8)
 	p.QuiescentIn = 365 * day
@@ -78,12 +78,12 @@ func equalBackoffs(base, limit time.Duration) demux.Backoffs {
 
 // longUptime simulates processes that have run for months or years, with clocks and counters close to overflow.
 func longUptime(p *builder) {
-	p.Uptime = oneOf(p, "scenario.uptime", 0, 1<<31*ms-2*time.Second,
+	p.Uptime = p.oneOf("scenario.uptime", 0, 1<<31*ms-2*time.Second,
 		1<<32*ms-2*time.Second, 1<<53-2*time.Second, 2*365*24*3600*time.Second)
-	p.Core.First = oneOf[uint64](p, "scenario.first-owner", 0, 1<<31-4, 1<<32-4, 1<<53-4, 1<<63-4, demux.MaxFirst)
-	p.OpShift = oneOf(p, "scenario.operations", 0, 47, 32)
+	p.Core.First = p.oneOf[uint64]("scenario.first-owner", 0, 1<<31-4, 1<<32-4, 1<<53-4, 1<<63-4, demux.MaxFirst)
+	p.OpShift = p.oneOf("scenario.operations", 0, 47, 32)
 	// Make tokens collide in their low 32 bits, or under Fibonacci hashing (2971215073 is a Fibonacci number).
-	p.Server.TokenStep = oneOf[uint64](p, "scenario.token-step", 0, 1<<32-1, 2971215073-1)
+	p.Server.TokenStep = p.oneOf[uint64]("scenario.token-step", 0, 1<<32-1, 2971215073-1)
 	if p.Server.TokenStep > 0 {
 		p.Server.TokenGapMax = 0
 		p.Server.FirstToken = min(p.Server.FirstToken, 1<<64-1<<56)

@@ -193,7 +193,7 @@ func spreadRate(p *builder, g fault.Group, r spec.Rate, rates map[fault.Fault]sp
 	chosen := fault.None
 	if r != 0 {
 		r = drawnRate(p, g.String(), r)
-		chosen = oneOf(p, choice.ScenarioPrefix+g.String()+"-way", g.PrimaryFaults()...)
+		chosen = p.oneOf(choice.ScenarioPrefix+g.String()+"-way", g.PrimaryFaults()...)
 	}
 
 	for f := range fault.All {
@@ -212,7 +212,7 @@ func drawnRate(p *builder, name string, r spec.Rate) spec.Rate {
 	if r != spec.RateDrawn {
 		return r
 	}
-	return spec.RateOne / oneOf[spec.Rate](p, choice.ScenarioPrefix+name+"-rate", 20, 5, 2)
+	return spec.RateOne / p.oneOf[spec.Rate](choice.ScenarioPrefix+name+"-rate", 20, 5, 2)
 }
 
 // addPrerequisites enables the prerequisite of each fault in rates, unless it is already enabled or explicitly listed.

@@ -22,13 +22,13 @@ func unusualFields(p *builder) {
 
 	// Clients must ignore the name in the server's challenge, even if it looks like the start of another frame. None of
 	// these names is longer than the default, so the challenge still has space for the longest nonce.
-	p.Server.ChallengeName = oneOf(p, "scenario.challenge-name", "", "", "", "", "x", "Error", "SHA-2", "é")
+	p.Server.ChallengeName = p.oneOf("scenario.challenge-name", "", "", "", "", "x", "Error", "SHA-2", "é")
 
 	// Occasionally use a long lease to test the high byte of the two-byte duration encoding. Clients that are slow to
 	// simulate otherwise get only short waits and leases. A long wait would work too, but would keep the client busy
 	// for much longer.
 	if p.isSlow() && p.rarely("scenario.long-lease", 16) {
-		p.Workload.LeaseMax = oneOf[uint32](p, "scenario.long-lease-of", lineFeedMillis, wire03.MaxSeconds*1000)
+		p.Workload.LeaseMax = p.oneOf[uint32]("scenario.long-lease-of", lineFeedMillis, wire03.MaxSeconds*1000)
 	}
 }
 
@@ -40,7 +40,7 @@ func unusualSecret(p *builder, size int) {
 	const printable = `Open+Sesame/0%41\n"_-=`
 	edge := ""
 	if !p.Traits.Sockets { // the driver protocol passes the secret as a single word on a line
-		edge = oneOf(p, "scenario.secret-edge", "", " ", "\r\n", "\x00", "é열")
+		edge = p.oneOf("scenario.secret-edge", "", " ", "\r\n", "\x00", "é열")
 	}
 
 	// The pattern's length is not a power of two, so consecutive blocks of the secret differ.

@@ -127,7 +127,7 @@ func fitRecovery(p *builder) {
 
 	// The leader may freeze before the client's first heartbeat, or after several.
 	if p.Nodes >= 3 && p.Rates[fault.SilentNode] > 0 && p.rarely("scenario.freeze", 2) {
-		p.FreezeIn = logUniform(p, "scenario.freeze-in", 250*ms, 32*time.Second)
+		p.FreezeIn = p.logUniform("scenario.freeze-in", 250*ms, 32*time.Second)
 		p.FreezeCalls = 1
 		if p.rarely("scenario.freeze-open-loop", 6) {
 			p.FreezeCalls = min(openLoopCallers, cmp.Or(p.given.Callers, openLoopCallers))
@@ -158,7 +158,7 @@ func outlastTimeouts(p *builder) {
 // they pile up within a few round trips.
 func paceArrivals(p *builder) {
 	slowest := (p.Traits.FrozenLimit() + p.Traits.LongestTimeout) / time.Duration(p.Callers)
-	speedup := oneOf[time.Duration](p, "scenario.arrivals", 1, 1, 4, 16, 64, 256)
+	speedup := p.oneOf[time.Duration]("scenario.arrivals", 1, 1, 4, 16, 64, 256)
 	if p.patient { // A faster pace would use up the callers before the client must have noticed the frozen node.
 		speedup = 1
 	}

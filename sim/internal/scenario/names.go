@@ -93,8 +93,8 @@ func padded(key string, size int) string { return key + strings.Repeat("~", size
 // confusableNames draws keys, addresses and a secret that a sloppy comparison would confuse: they differ only at the
 // start, at the end, or in their length.
 func confusableNames(p *builder) {
-	padding := strings.Repeat("~", logUniform(p, "scenario.padding", 8, wire03.MaxKey-8))
-	p.keyName = oneOf(p, "scenario.confusable",
+	padding := strings.Repeat("~", p.logUniform("scenario.padding", 8, wire03.MaxKey-8))
+	p.keyName = p.oneOf("scenario.confusable",
 		func(i int) string { return shortKey(i) + padding },
 		func(i int) string { return padding + shortKey(i) },
 		func(i int) string { return shortKey(i/8) + padding[:i%8] })
@@ -103,5 +103,5 @@ func confusableNames(p *builder) {
 	for i := range demux.MaxAddrs {
 		p.Names.Addrs = append(p.Names.Addrs, p.keyName(i))
 	}
-	p.Aliases = oneOf(p, "scenario.aliases", false, false, true)
+	p.Aliases = p.oneOf("scenario.aliases", false, false, true)
 }

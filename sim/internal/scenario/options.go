@@ -24,11 +24,11 @@ func useDefaultOptions(p *builder) {
 
 	// Allow fault bursts long enough to reach every default time limit. The slowest is the dial timeout, which grows to
 	// its maximum only after about a minute of unanswered dials.
-	burst := max(p.Nemesis.Burst.Max, logUniform(p, "scenario.long-burst", 4*time.Second, 128*time.Second))
+	burst := max(p.Nemesis.Burst.Max, p.logUniform("scenario.long-burst", 4*time.Second, 128*time.Second))
 	p.Nemesis.Burst = window(max(p.Nemesis.Burst.Min, burst/4), burst)
-	vary(p, "scenario.long-stall", &p.Net.StallMax, 8*time.Second, 64*time.Second)
-	vary(p, "scenario.long-challenge-delay", &p.Server.ChallengeDelay.Max, 4*time.Second, 64*time.Second)
-	vary(p, "scenario.long-election", &p.Server.Election.Max, time.Second, 16*time.Second)
+	p.vary("scenario.long-stall", &p.Net.StallMax, 8*time.Second, 64*time.Second)
+	p.vary("scenario.long-challenge-delay", &p.Server.ChallengeDelay.Max, 4*time.Second, 64*time.Second)
+	p.vary("scenario.long-election", &p.Server.Election.Max, time.Second, 16*time.Second)
 	if p.Rates[fault.HoldReply] > 0 && p.rarely("scenario.stragglers", 8) {
 		stragglers(p)
 	}
@@ -40,7 +40,7 @@ func useDefaultOptions(p *builder) {
 func stragglers(p *builder) {
 	isolateFaults(p)
 	p.Rates[fault.HoldReply] = oneIn(64)
-	p.Server.HoldReply = window(0, logUniform(p, "scenario.stragglers-for", 16*time.Second, 128*time.Second))
+	p.Server.HoldReply = window(0, p.logUniform("scenario.stragglers-for", 16*time.Second, 128*time.Second))
 
 	p.Ops = max(p.Ops, 192*p.Clients)
 	p.keys = max(p.keys, p.Clients*p.Callers)
@@ -79,6 +79,6 @@ func completeOptions(p *builder) {
 // nodes in between must not undo that progress. To test this, we often break some of the other nodes too.
 func slowAdmission(p *builder) {
 	longest := p.adapter.Traits(&p.Core).WithDefaults().SlowLeader
-	p.Server.Admission = longest / logUniform[time.Duration](p, "scenario.admission", 1, 8)
+	p.Server.Admission = longest / p.logUniform[time.Duration]("scenario.admission", 1, 8)
 	p.Server.BrokenNodes = max(p.Server.BrokenNodes, p.choose("scenario.admission-broken", 3))
 }

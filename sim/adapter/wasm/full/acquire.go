@@ -144,12 +144,12 @@ func (a *acquire) checkRefusal() {
 	if a.oneIn("other-mistake", 2) {
 		a.key, a.options = "key", client.AcquireOptions{Lease: time.Second}
 		p, o := a.process, &a.options
-		makeMistake := oneOf(p, "mistake",
-			func() { o.Wait = oneOf(p, "bad-wait", -1, math.MinInt64, durationMax+1, math.MaxInt64) },
-			func() { o.Lease = oneOf(p, "short-lease", 0, -time.Second, time.Millisecond-1) },
-			func() { o.Lease = oneOf(p, "long-lease", durationMax+1, math.MaxInt64) },
-			func() { a.method, a.retry.Tries = oneOf(p, "retry-method", retryAcquire, retryDo), -1 },
-			func() { a.method, fn = oneOf(p, "do-method", clientDo, retryDo), nil },
+		makeMistake := p.oneOf("mistake",
+			func() { o.Wait = p.oneOf("bad-wait", -1, math.MinInt64, durationMax+1, math.MaxInt64) },
+			func() { o.Lease = p.oneOf("short-lease", 0, -time.Second, time.Millisecond-1) },
+			func() { o.Lease = p.oneOf("long-lease", durationMax+1, math.MaxInt64) },
+			func() { a.method, a.retry.Tries = p.oneOf("retry-method", retryAcquire, retryDo), -1 },
+			func() { a.method, fn = p.oneOf("do-method", clientDo, retryDo), nil },
 			func() { c = nil },
 			func() { c = new(client.Client) },
 		)

@@ -42,7 +42,7 @@ func (p *process) close() {
 	}
 	if !p.oneIn("patient-close", 4) {
 		impatient := p.drawContext(ctx)
-		stop := p.endAfter(impatient, oneOf(p, "close-for", time.Millisecond, 0, time.Millisecond, p.core.CloseGrace/4))
+		stop := p.endAfter(impatient, p.oneOf("close-for", time.Millisecond, 0, time.Millisecond, p.core.CloseGrace/4))
 		p.closeWith(impatient)
 		stop()
 		impatient.cancel()
@@ -70,7 +70,7 @@ func (p *process) close() {
 // drawCloseDeadline returns a context for Close, which often has a deadline, and how long Close may then wait.
 func (p *process) drawCloseDeadline() (_ context.Context, wait time.Duration, _ context.CancelFunc) {
 	grace, connect := p.core.CloseGrace, p.core.ConnectTimeout
-	timeout := oneOf(p, "close-deadline", 0, 0, 0, grace/2, grace+grace/4, 2*grace, grace+connect/2, time.Hour)
+	timeout := p.oneOf("close-deadline", 0, 0, 0, grace/2, grace+grace/4, 2*grace, grace+connect/2, time.Hour)
 	if timeout == 0 {
 		return p.open, grace, func() {}
 	}

@@ -76,7 +76,7 @@ func (p *process) drawContext(ctx context.Context) *callContext {
 	}
 	var cause error
 	if p.oneIn("with-cause", 2) {
-		cause = oneOf(p, "cause", causes[:]...)
+		cause = p.oneOf("cause", causes[:]...)
 	}
 	var lag time.Duration
 	deadline, hasDeadline := ctx.Deadline()

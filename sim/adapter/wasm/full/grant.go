@@ -67,7 +67,7 @@ func (g *grant) noteRelease() {
 // enter starts a's call to Do in the background and returns once the lock is held or the acquire fails. The callback
 // does not stop with its context, but blocks until the workload releases the lock or the client is closed.
 func (g *grant) enter(a *acquire) error {
-	g.bodyEnd = oneOf(g.process, "body", bodyEnds[:]...)
+	g.bodyEnd = g.oneOf("body", bodyEnds[:]...)
 	g.drawPanic(&g.doSpan)
 	held, letGo := context.WithCancel(g.open)
 	entered := make(chan error, 1)

@@ -161,7 +161,7 @@ func (p *process) drawTLS() bool {
 func (p *process) oneIn(name string, n int) bool { return p.env.Choose(name, n) == n-1 }
 
 // oneOf draws one of the options; repeating an option gives it more weight. Shrinking prefers the first.
-func oneOf[T any](p *process, name string, options ...T) T {
+func (p *process) oneOf[T any](name string, options ...T) T {
 	return options[p.env.Choose(name, len(options))]
 }
 

@@ -41,7 +41,7 @@ func (a *acquire) drawRetry() client.Retry {
 	if a.method != retryAcquire && a.method != retryDo || !a.traced {
 		return client.Retry{Tries: 1}
 	}
-	return client.Retry{Tries: oneOf(a.process, "tries", 0, 0, 1, 2, 3, 12)}
+	return client.Retry{Tries: a.oneOf("tries", 0, 0, 1, 2, 3, 12)}
 }
 
 // budget returns the time that a Retry has for all of its attempts and pauses.
@@ -105,7 +105,7 @@ func (a *acquire) attemptEnded(err error) {
 	overruns, ignoresContext := a.expectBy(pause), a.expectBy(a.ctx)
 	keepContext := func() {}
 	if a.oneIn("end-in-pause", 4) {
-		keepContext = a.endAfter(a.base, oneOf(a.process, "end-in-pause-after", 0, a.backoff()/4))
+		keepContext = a.endAfter(a.base, a.oneOf("end-in-pause-after", 0, a.backoff()/4))
 	}
 	t.pauseIsLate = func() bool {
 		defer cancel()
