@@ -35,7 +35,11 @@ var (
 	openLoop         = []byte{0x03, 0x40}
 )
 
-var errMalformed = errors.New("not a WebAssembly module")
+var (
+	errMalformed = errors.New("not a WebAssembly module")
+	errUnmetered = errors.New("no function in the module begins as Go 1.27 compiles it, " +
+		"so an endless loop could not be stopped; build it with that release")
+)
 
 const moduleHeader = "\x00asm\x01\x00\x00\x00"
 
@@ -56,7 +60,7 @@ func cutSections(module []byte) (sections []section, ok bool) {
 }
 
 // instrument returns a copy of module with fuel metering added. If points is not nil, it also inserts preemption
-// points.
+// points. It refuses a module in which it finds nothing to meter, because a later compiler may emit other prologues.
 func instrument(module []byte, points *pointInserter) ([]byte, error) {
 	const codeSection = 10
 	sections, ok := cutSections(module)
@@ -69,6 +73,9 @@ func instrument(module []byte, points *pointInserter) ([]byte, error) {
 	}
 	if !ok {
 		return nil, errMalformed
+	}
+	if bytes.Count(out, burnFuel) == bytes.Count(module, burnFuel) {
+		return nil, errUnmetered
 	}
 	return out, nil
 }

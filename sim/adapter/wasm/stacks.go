@@ -13,11 +13,13 @@ const stackLinesMax = 1000
 
 // Patterns for parsing Go stack traces.
 var (
-	goroutineHeader = regexp.MustCompile(`^goroutine \d+ .*?(\[.*\]):\n`)
-	waitTime        = regexp.MustCompile(`, \d+ minutes`) // stripped so that identical stacks compare equal
-	stackFrame      = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(\S+:\d+).*$`)
-	creatorFrame    = regexp.MustCompile(`(?m)^created by (\S+).*\n\t(\S+:\d+).*$`)
-	runtimeFunc     = regexp.MustCompile(
+	// goroutineID matches the parts of a header that differ between goroutines with identical stacks.
+	goroutineID = regexp.MustCompile(`^goroutine \d+ [^[]*|, \d+ minutes`)
+	// noClientCode matches what compactFrames leaves of a goroutine that is not running client code.
+	noClientCode = regexp.MustCompile(`^\n*(  created by .*\n*)?$`)
+	stackFrame   = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(\S+:\d+).*$`)
+	creatorFrame = regexp.MustCompile(`(?m)^created by (\S+).*\n\t(\S+:\d+).*$`)
+	runtimeFunc  = regexp.MustCompile(
 		`^(panic$|_cgoexp_|runtime\.|internal/|sync\.|` + regexp.QuoteMeta(guestPackage) + `\.)`)
 )
 
@@ -41,15 +43,11 @@ func stackLines(dump string) []string {
 	var stacks []string
 	counts := map[string]int{}
 	for goroutine := range strings.SplitSeq(dump, "\n\n") {
-		header := goroutineHeader.FindStringSubmatch(goroutine)
-		if header == nil {
+		header, frames, _ := strings.Cut(goroutine, "\n")
+		if frames = compactFrames(frames); noClientCode.MatchString(frames) {
 			continue
 		}
-		frames := compactFrames(goroutine[len(header[0]):])
-		if !strings.Contains(frames, "  at ") {
-			continue
-		}
-		stack := waitTime.ReplaceAllString(header[1], "") + ":\n" + strings.TrimRight(frames, "\n")
+		stack := goroutineID.ReplaceAllString(header, "") + "\n" + strings.TrimRight(frames, "\n")
 		if counts[stack]++; counts[stack] == 1 {
 			stacks = append(stacks, stack)
 		}
