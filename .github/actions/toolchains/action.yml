@@ -5,8 +5,16 @@ runs:
   steps:
     - shell: bash
       run: |
-        "$CONDA/bin/conda" create -q -y -p "$RUNNER_TEMP/toolchains" --override-channels -c conda-forge \
+        prefix=$RUNNER_TEMP/toolchains
+        "$CONDA/bin/conda" create -q -y -p "$prefix" --override-channels -c conda-forge \
           gcc=16.2.0 gxx=16.2.0 python=3.15.1 pip=26.2.1 micromamba=2.9.0
-        echo "$RUNNER_TEMP/toolchains/bin" >>"$GITHUB_PATH"
+        # This GCC brings a C library of its own. Point it at the system's, so that it finds libraries from apt.
+        flags='--sysroot=/ -B/usr/lib/x86_64-linux-gnu -isystem /usr/include/x86_64-linux-gnu'
+        for name in cc c++ gcc g++; do
+          rm "$prefix/bin/$name"
+          printf '#!/bin/sh\nexec "%s" %s "$@"\n' "$prefix/bin/x86_64-conda-linux-gnu-$name" "$flags" >"$prefix/bin/$name"
+          chmod +x "$prefix/bin/$name"
+        done
+        echo "$prefix/bin" >>"$GITHUB_PATH"
         rustup toolchain install 1.100.1 --profile minimal
         rustup default 1.100.1
