@@ -45,6 +45,7 @@ func TestFailures(t *testing.T) {
 		{"exit", adapter.PropertyPanic, "", "exited with status 3"},
 		{"memory", adapter.PropertyPanic, "main.act", "out of memory"},
 		{"deadlock", adapter.PropertyHang, "deadlock", "at main.act"},
+		{"labelled", adapter.PropertyHang, "deadlock", "{role: reader}:\n  at main.act"},
 		{"loop", adapter.PropertyHang, "endless loop", "at main.act"},
 		{"flood", adapter.PropertyHang, "endless loop", "at main.act"},
 		{"goroutine", adapter.PropertyCloseLeak, "goroutine", "at main.act.func"},

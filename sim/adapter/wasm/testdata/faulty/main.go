@@ -10,6 +10,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"runtime/pprof"
 	"strings"
 	"time"
 
@@ -57,6 +58,8 @@ func act(ctx context.Context, env *guest.Env, key string) {
 		}
 	case "exit":
 		os.Exit(3)
+	case "labelled":
+		pprof.Do(context.Background(), pprof.Labels("role", "reader"), func(context.Context) { select {} })
 	case "deadlock":
 		select {}
 	case "loop":
