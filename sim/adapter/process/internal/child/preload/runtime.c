@@ -141,7 +141,7 @@ static int count_loads(struct dl_phdr_info *info, size_t size, void *unused) { r
 // We call it just before the program acquires a read-write lock. That is early enough, because OpenSSL takes such a
 // lock before choosing a generator. It also cannot deadlock: on the first call after loading, OpenSSL holds no locks.
 void runtime_notice_openssl(void) {
-    static const char *const names[] = {"libcrypto.so.3", "libcrypto.so.1.1"};
+    static const char *const names[] = {"libcrypto.so.4", "libcrypto.so.3", "libcrypto.so.1.1"};
     static bool replaced;
     static int known_loads;
     if (replaced || RAND_set_rand_method) return;
