@@ -21,6 +21,7 @@ import (
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/adapter/process/drivertest"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/session"
@@ -155,7 +156,9 @@ func TestSlowScripts(t *testing.T) {
 }
 
 func runScripts(t *testing.T, dir string) {
-	commands := map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "findseed": findSeed}
+	commands := map[string]func(*testscript.TestScript, bool, []string){
+		"exits": exits, "findseed": findSeed, "compile": compileDriver,
+	}
 	// The scripts run as if in the root of the module, where commands start with go run.
 	setup := func(env *testscript.Env) error {
 		if cache, err := os.UserCacheDir(); err == nil { // It has the preload library, which takes seconds to compile.
@@ -163,10 +166,23 @@ func runScripts(t *testing.T, dir string) {
 		}
 		// Otherwise even the shortest sweep starts a worker process for each CPU.
 		env.Setenv("GOMAXPROCS", "1")
+		env.Values[testKey] = env.T()
 		env.Setenv("HANG", long.N("flood", "spin")) // A driver that spins takes seconds to detect.
 		return os.MkdirAll(filepath.Join(env.WorkDir, "cmd/ticketsim"), 0o777)
 	}
 	testscript.Run(t, testscript.Params{Dir: dir, Cmds: commands, Setup: setup})
+}
+
+// testKey is the key under which a script finds its test.
+const testKey = "test"
+
+// compileDriver builds NAME from NAME.c, or skips the rest of the script if drivers cannot run here: compile NAME
+func compileDriver(ts *testscript.TestScript, _ bool, args []string) {
+	drivertest.Need(ts.Value(testKey).(testing.TB))
+	program := ts.MkAbs(args[0])
+	if output, err := drivertest.CC("-pthread", "-o", program, program+".c").CombinedOutput(); err != nil {
+		ts.Fatalf("%v: %s", err, output)
+	}
 }
 
 // exits runs a program and checks its exit status: exits STATUS PROGRAM ARGUMENTS...

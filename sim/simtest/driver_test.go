@@ -1,22 +1,18 @@
-//go:build linux && (amd64 || arm64)
-
 package simtest_test
 
 import (
-	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/process/drivertest"
 	"ticketing/sim/simtest"
 	"ticketing/sim/tool/session"
 )
 
 func TestDriver(t *testing.T) {
-	if _, err := exec.LookPath("cc"); err != nil {
-		t.Skip(err)
-	}
+	drivertest.Need(t)
 	const start = "echo ready wire=0.3; read new; read acquire; "
 
 	failures, err := simtest.Failures(simtest.Options{Driver: start + "exit 3", Seeds: 2})

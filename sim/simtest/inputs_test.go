@@ -4,13 +4,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/sim/adapter/process/drivertest"
 	"ticketing/sim/simtest/long"
 )
 
@@ -76,8 +76,9 @@ func TestGoTestSeesChangesOfTheClient(t *testing.T) {
 	write("lib/lib.go", "package lib\n// edited\n")
 	require.False(t, isCached("Guest"))
 
-	if _, err := exec.LookPath("cc"); err == nil && runtime.GOOS == "linux" {
+	t.Run("driver", func(t *testing.T) {
+		drivertest.Need(t)
 		require.False(t, isCached("Driver"))
 		require.False(t, isCached("Driver"))
-	}
+	})
 }

@@ -2,7 +2,6 @@ package process_test
 
 import (
 	"context"
-	"errors"
 	"os/exec"
 	"strings"
 	"sync"
@@ -16,7 +15,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/adapter/process"
-	"ticketing/sim/adapter/process/internal/child"
+	"ticketing/sim/adapter/process/drivertest"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
@@ -37,6 +36,7 @@ func runnerWithBug(t *testing.T, bug string) *sim.Runner {
 
 // runnerOf is like runnerWithBug, for any script in testdata. Arguments may follow the script's name.
 func runnerOf(t *testing.T, script, bug string) *sim.Runner {
+	drivertest.Need(t)
 	python, err := findPython()
 	if err != nil {
 		t.Skip("needs Python:", err)
@@ -45,9 +45,6 @@ func runnerOf(t *testing.T, script, bug string) *sim.Runner {
 	if drivers[script] == nil {
 		command := strings.TrimSpace(string(python)) + " -S testdata/" + script
 		drivers[script], err = process.Open(context.Background(), command)
-	}
-	if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
-		t.Skip(err)
 	}
 	require.NoError(t, err)
 	runner := sim.NewRunner(drivers[script])
@@ -184,12 +181,10 @@ func TestHalfCloseIsExplained(t *testing.T) {
 
 // If the step were allowed to finish, the run would end as a hang after seconds of CPU time.
 func TestInterruptionEndsAStep(t *testing.T) {
+	drivertest.Need(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	driver, err := process.Open(ctx, "echo ready wire=0.3; read new; read acquire; while :; do :; done")
-	if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
-		t.Skip(err)
-	}
 	require.NoError(t, err)
 	s := session.New(session.Interruptible(ctx, driver))
 	defer s.Close()

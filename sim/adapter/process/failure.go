@@ -23,7 +23,7 @@ var remedies = []struct {
 	text string
 }{
 	{child.ErrUnsupported, "run ticketsim and the driver in a Linux container with glibc"},
-	{child.ErrNoCompiler, "install a C23 compiler, such as GCC 16"},
+	{child.ErrNoCompiler, "install a C23 compiler, such as GCC 16, and set CC to its command"},
 	{child.ErrNoPreload, "link it dynamically with glibc and keep LD_PRELOAD set (for Go, use --client)"},
 	{child.ErrBlocked, "start it outside a pipeline, and wait only for stdin, sockets, timers and other threads " +
 		"(for Go, use --client)"},

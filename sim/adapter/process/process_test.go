@@ -3,7 +3,6 @@ package process
 import (
 	"archive/zip"
 	"bytes"
-	"errors"
 	"os"
 	"testing"
 	"testing/fstest"
@@ -12,16 +11,15 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
+	"ticketing/sim/adapter/process/drivertest"
 	"ticketing/sim/adapter/process/internal/child"
 	"ticketing/sim/adapter/process/internal/lines"
 )
 
 // openOrSkip opens a driver. It skips the test on a machine that cannot simulate one, since go test needs only Go.
 func openOrSkip(t *testing.T, command string) *adapter.Adapter {
+	drivertest.Need(t)
 	a, err := Open(t.Context(), command)
-	if errors.Is(err, child.ErrUnsupported) || errors.Is(err, child.ErrNoCompiler) {
-		t.Skip(err)
-	}
 	require.NoError(t, err)
 	return a
 }

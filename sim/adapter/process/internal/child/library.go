@@ -2,6 +2,7 @@ package child
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"embed"
 	"fmt"
@@ -27,7 +28,7 @@ const compilerFlags = "-std=gnu23 -O1 -shared -fPIC -fvisibility=hidden -U_FORTI
 const libraryName = "ticketing-preload"
 
 // Library returns a path to the preload library that remains valid until this process exits. If the library is not in
-// the user's cache, it is compiled with $CC or cc. Possible errors include [ErrUnsupported] and [ErrNoCompiler].
+// the user's cache, it is built with [Compiler]. Possible errors include [ErrUnsupported] and [ErrNoCompiler].
 func Library(ctx context.Context) (string, error) {
 	if runtime.GOOS != "linux" || bits.UintSize != 64 {
 		return "", &Error{Kind: ErrUnsupported, Detail: "this is " + runtime.GOOS + "/" + runtime.GOARCH}
@@ -55,6 +56,9 @@ func libraryKey() uint64 {
 	return cache.Key(inputs)
 }
 
+// Compiler returns the command that compiles C: $CC, or else cc.
+func Compiler() []string { return strings.Fields(cmp.Or(strings.TrimSpace(os.Getenv("CC")), "cc")) }
+
 // compile builds the preload library and writes it to path.
 func compile(ctx context.Context, path string) error {
 	dir, err := os.MkdirTemp(filepath.Dir(path), "build")
@@ -66,10 +70,7 @@ func compile(ctx context.Context, path string) error {
 		return err
 	}
 
-	compiler := strings.Fields(os.Getenv("CC"))
-	if len(compiler) == 0 {
-		compiler = []string{"cc"}
-	}
+	compiler := Compiler()
 	files, _ := fs.Glob(sources, "preload/*.c")
 	args := slices.Concat(compiler[1:], files, strings.Fields(compilerFlags), []string{"-o", "preload.so"})
 	cmd := exec.CommandContext(ctx, compiler[0], args...)
@@ -83,9 +84,10 @@ func compile(ctx context.Context, path string) error {
 	case host.Reached(limit):
 		return fmt.Errorf("cannot compile the preload library: %w", limit)
 	case lacksGlibc(ctx, compiler):
-		return &Error{Kind: ErrUnsupported, Detail: "the compiler uses a different C library"}
+		return &Error{Kind: ErrUnsupported, Detail: compiler[0] + " uses a different C library"}
 	default:
-		return &Error{Kind: ErrNoCompiler, Detail: err.Error(), Stderr: string(output)}
+		detail := fmt.Sprintf("tried %s: %v", strings.Join(compiler, " "), err)
+		return &Error{Kind: ErrNoCompiler, Detail: detail, Stderr: string(output)}
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 // build compiles a file of testdata, and returns the program's path.
 func build(t *testing.T, source string, flags ...string) (string, error) {
 	path := filepath.Join(t.TempDir(), "program")
-	output, err := exec.Command("cc", append(flags, "-pthread", "-o", path, "testdata/"+source)...).CombinedOutput()
+	output, err := CC(append(flags, "-pthread", "-o", path, "testdata/"+source)...).CombinedOutput()
 	if err != nil {
 		t.Logf("%s", output)
 	}

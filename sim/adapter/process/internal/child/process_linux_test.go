@@ -2,7 +2,6 @@ package child
 
 import (
 	"bufio"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -25,7 +24,7 @@ import (
 var program string
 
 var compileProgram = sync.OnceValues(func() ([]byte, error) {
-	return exec.Command("cc", "-pthread", "-o", program, "testdata/program.c").CombinedOutput()
+	return CC("-pthread", "-o", program, "testdata/program.c").CombinedOutput()
 })
 
 func TestMain(m *testing.M) {
@@ -44,13 +43,8 @@ func TestMain(m *testing.M) {
 
 // configFor returns the configuration that runs a shell script, in which $0 is the test program.
 func configFor(t *testing.T, script string) Config {
-	if _, err := exec.LookPath("cc"); err != nil {
-		t.Skip("needs a C compiler:", err)
-	}
+	NeedDrivers(t)
 	library, err := Library(t.Context())
-	if errors.Is(err, ErrUnsupported) {
-		t.Skip(err)
-	}
 	require.NoError(t, err, "%#v", err)
 	output, err := compileProgram()
 	require.NoError(t, err, "%s", output)
@@ -124,6 +118,11 @@ func TestWaitsEndInVirtualTime(t *testing.T) {
 		expect(t, p, tick, want)
 	}
 	require.Equal(t, trace.Never, p.Deadline())
+}
+
+func TestTimeBases(t *testing.T) {
+	_, out := start(t, configFor(t, "$0 time-bases"))
+	require.Equal(t, "0; 1; 1; 1; 1; 0", describe(out))
 }
 
 func TestSeedDeterminesRandomness(t *testing.T) {
@@ -400,7 +399,9 @@ func TestMissingCommand(t *testing.T) {
 
 func TestNoCompiler(t *testing.T) {
 	t.Setenv("CC", "no-such-compiler")
-	require.ErrorIs(t, compile(t.Context(), filepath.Join(t.TempDir(), "preload.so")), ErrNoCompiler)
+	err := compile(t.Context(), filepath.Join(t.TempDir(), "preload.so"))
+	require.ErrorIs(t, err, ErrNoCompiler)
+	require.ErrorContains(t, err, "tried no-such-compiler")
 }
 
 // launchAndWait is the tool of TestNoDescendantOutlivesTheTool. It calls stop when stdin ends.

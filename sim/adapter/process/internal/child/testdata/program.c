@@ -53,6 +53,15 @@ static void waits(void) {
     report("seconds", time(NULL) - start);
 }
 
+// time_bases prints whether each time base reads the simulated clock. Older headers lack the names of 2 to 4.
+static void time_bases(void) {
+    for (int base = 0; base <= 5; base++) {
+        struct timespec t;
+        time_t want = in_a_second(base == TIME_UTC ? CLOCK_REALTIME : CLOCK_MONOTONIC)->tv_sec - 1;
+        printf("%d\n", timespec_get(&t, base) == base && base && t.tv_sec == want);
+    }
+}
+
 static void randomness(void) {
     unsigned n[8];
     getrandom(&n[0], sizeof *n, 0);
@@ -282,6 +291,7 @@ int main(int argc, char **argv) {
     setlinebuf(stdout);
     if (!strcmp(argv[1], "waits")) waits();
     if (!strcmp(argv[1], "randomness")) randomness();
+    if (!strcmp(argv[1], "time-bases")) time_bases();
     if (!strcmp(argv[1], "machine")) machine();
     if (!strcmp(argv[1], "signals")) signals();
     if (!strcmp(argv[1], "alarm")) sleep_with_alarm();
