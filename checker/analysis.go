@@ -30,8 +30,9 @@ type analysis struct {
 	tails  []grantIndex // last grant of each key
 
 	findings      findings
-	failed        []bool // for each key, whether the linear pass rejected it in isolation
-	unschedulable []bool // for each key, whether its grants and releases conflict, ignoring timeouts
+	cited         []model.Stamp // the calls and returns that the current explanation compares
+	failed        []bool        // for each key, whether the linear pass rejected it in isolation
+	unschedulable []bool        // for each key, whether its grants and releases conflict, ignoring timeouts
 }
 
 // A grant is one period during which a lock is held. It consists of an acquire and a summary of its token's releases.

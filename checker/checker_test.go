@@ -59,11 +59,12 @@ func TestEvidence(t *testing.T) {
 	want.PorcupineRejects = true
 	want.Evidence = []string{
 		"token 8 was granted by 0.009000 s, but token 7 held the lock until 0.010000 s or later: " +
-			"its lease began at 0.000000 s or later, for at least 0.010000 s, and nothing released it earlier",
+			"its lease began at 0.000000 s (position 1) or later, for at least 0.010000 s, " +
+			"and nothing released it earlier",
 		"line 3: client 2 calls acquire on lock k, at 0.001000 s; " +
 			"at 0.009000 s it returns granted, token 8",
-		"line 2: client 1 calls acquire on lock k, at 0.000000 s; " +
-			"at 0.000000 s it returns granted, token 7",
+		"line 2: client 1 calls acquire on lock k, at 0.000000 s (position 1); " +
+			"at 0.000000 s (position 2) it returns granted, token 7",
 	}
 	want.Violations = []Finding{
 		{Property: Overlap, Key: "k", Count: 1, At: 9e6, Evidence: want.Evidence, Witness: want.Witness, position: 4}}

@@ -6,7 +6,6 @@ import (
 
 	"ticketing/model"
 	"ticketing/model/history"
-	"ticketing/model/trace"
 )
 
 const (
@@ -76,10 +75,12 @@ func (a *analysis) report(v violation) {
 
 	f := Finding{Property: v.property, Key: id.key, Count: 1, At: op.Return.At, position: op.Return.Seq}
 	chain := a.shortestChain(v)
+	unrequested := a.unrequestedRelease(v, chain)
+	witness := []opIndex{blamed, other, unrequested}
+	a.cite(witness, chain)
 	reason, support := a.explain(v, chain)
 	f.Evidence = []string{reason}
-	unrequested := a.unrequestedRelease(v, chain)
-	for _, i := range []opIndex{blamed, other, unrequested} {
+	for _, i := range witness {
 		if i != none {
 			f.Witness = append(f.Witness, int(i))
 			f.Evidence = append(f.Evidence, a.describe(i))
@@ -145,6 +146,19 @@ func (a *analysis) unrequestedRelease(v violation, chain []grant) opIndex {
 	return none
 }
 
+// cite sets a.cited for an explanation that is about the given operations and grants.
+func (a *analysis) cite(ops []opIndex, chain []grant) {
+	for _, g := range chain {
+		ops = append(ops, g.acquire, a.endedBy(&g))
+	}
+	a.cited = a.cited[:0]
+	for _, i := range ops {
+		if i != none {
+			a.cited = append(a.cited, a.called(i), a.returned(i))
+		}
+	}
+}
+
 func (a *analysis) explainUnrequested(release opIndex) string {
 	op := &a.h.Ops[release]
 	return fmt.Sprintf("%s sent an unrequested release of %s, which does not count because a caller relied on the lock",
@@ -186,7 +200,7 @@ func (a *analysis) explain(v violation, chain []grant) (reason string, support [
 		support = []string{a.describe(endedBy)}
 	}
 	reason += fmt.Sprintf(" by %s, but %s held the lock until %s or later%s",
-		model.Seconds(a.returned(v.op).At), name, model.Seconds(g.end.At), a.explainEnd(g))
+		a.returned(v.op).Among(a.cited), name, g.end.Among(a.cited), a.explainEnd(g))
 	return reason, append(support, a.explainStart(chain)...)
 }
 
@@ -217,7 +231,7 @@ func (a *analysis) explainExpiry(g *grant) string {
 		return "the client reported it as valid until then"
 	}
 	return fmt.Sprintf("its lease began at %s%s or later, for at least %s",
-		model.Seconds(began.At), why, model.Seconds(a.lease(g)))
+		began.Among(a.cited), why, model.Seconds(a.lease(g)))
 }
 
 // explainStart explains why each grant in chain, except the last, cannot have started earlier.
@@ -229,7 +243,7 @@ func (a *analysis) explainStart(chain []grant) (lines []string) {
 			event, op = "began", cause.acquire
 		}
 		lines = append(lines, fmt.Sprintf("%s began at %s or later, because %s %s only then: %s",
-			a.grantName(g.acquire), model.Seconds(g.start.At), a.grantName(cause.acquire), event, a.describe(op)))
+			a.grantName(g.acquire), g.start.Among(a.cited), a.grantName(cause.acquire), event, a.describe(op)))
 	}
 	return lines
 }
@@ -247,7 +261,7 @@ func (a *analysis) endedBy(g *grant) opIndex {
 
 // grantName returns a name such as "token 7" for the grant that op acquires or releases.
 func (a *analysis) grantName(op opIndex) string {
-	return "token " + trace.NumberText(a.h.Ops[op].Token)
+	return fmt.Sprint("token ", a.h.Ops[op].Token)
 }
 
-func (a *analysis) describe(i opIndex) string { return history.Describe(a.whole, int(i)) }
+func (a *analysis) describe(i opIndex) string { return history.Describe(a.whole, int(i), a.cited...) }

@@ -289,7 +289,7 @@ func TestProperties(t *testing.T) {
 			require.Equal(t, s.want, r.Property, "%s: %v", s.name, r)
 			require.Equal(t, verdict(s.want == ""), r.Verdict, "%s: %v", s.name, r)
 			for n, op := range r.Witness {
-				require.Equal(t, history.Describe(h, op), r.Evidence[1+n], s.name)
+				require.Equal(t, history.Describe(h, op), position.ReplaceAllString(r.Evidence[1+n], ""), s.name)
 			}
 			require.Equal(t, s.want != "", len(r.Evidence) > len(r.Witness), "%s: a reason precedes the witness", s.name)
 			violated[s.want]++

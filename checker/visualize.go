@@ -63,7 +63,7 @@ func (c *Checker) Visualize(w io.Writer, h *model.History, r Result) error {
 
 	for key, entries := range c.search.keys() {
 		if len(r.Witness) == 0 || key == h.Ops[r.Witness[0]].Key {
-			p.Key = h.Keys[key]
+			p.Key = history.KeyText(h.Keys[key])
 			if err := c.analysis.drawChart(&p, entries); err != nil {
 				return err
 			}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 )
 
 // A Stamp is an instant in a history: a call, a return, or an instant computed from them.
@@ -50,15 +52,20 @@ func (s Stamp) After(nanos int64) Stamp {
 // String formats s as in a history file: "5@1000" is position 5 at 1,000 ns.
 func (s Stamp) String() string { return fmt.Sprintf("%d@%d", s.Seq, s.At) }
 
-// Seconds formats ns as seconds with six decimal places, as traces do: "1.500000 s". Values under a millisecond use
-// nine decimal places if six would lose precision.
+// Among formats s's time like [Seconds]. If one of the other stamps has the same time, only their positions show which
+// came first, so it adds s's position: "1.500000 s (position 5)". A stamp from [Stamp.After] has none.
+func (s Stamp) Among(others []Stamp) string {
+	if s.Seq != Always.Seq && slices.ContainsFunc(others, func(t Stamp) bool { return t.At == s.At && t != s }) {
+		return fmt.Sprintf("%s (position %d)", Seconds(s.At), s.Seq)
+	}
+	return Seconds(s.At)
+}
+
+// Seconds formats ns as seconds with six decimal places, as traces do: "1.500000 s". It uses nine if six would lose
+// precision.
 func Seconds(ns int64) string {
 	if ns < 0 {
 		return "-" + Seconds(-max(ns, -math.MaxInt64))
 	}
-	text := fmt.Sprintf("%d.%09d", ns/1e9, ns%1e9)
-	if ns >= 1e6 || ns%1e3 == 0 {
-		text = text[:len(text)-3]
-	}
-	return text + " s"
+	return strings.TrimSuffix(fmt.Sprintf("%d.%09d", ns/1e9, ns%1e9), "000") + " s"
 }

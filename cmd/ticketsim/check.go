@@ -207,7 +207,7 @@ func printVerdict(w io.Writer, v *fileResult, flags ...string) {
 	}
 	fmt.Fprintf(w, "%s: %v; %s, %s\n", cmp.Or(v.File, "live"), v.Verdict, report.Plural(v.Ops, "operation"), grants)
 	for _, f := range v.Violations {
-		where := "lock " + f.Key
+		where := "lock " + history.KeyText(f.Key)
 		if f.Key == "" {
 			where = "other locks"
 		}

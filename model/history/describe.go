@@ -3,23 +3,24 @@ package history
 import (
 	"cmp"
 	"fmt"
+	"strconv"
+	"strings"
 
 	"ticketing/model"
-	"ticketing/model/trace"
 )
 
-// Describe returns a sentence describing h.Ops[i]. Names are shortened as in traces, and times are in seconds. If the
-// operation was read from a file, the sentence starts with its line number.
-func Describe(h *model.History, i int) string {
+// Describe returns a sentence describing h.Ops[i]. If the operation was read from a file, the sentence starts with its
+// line number. The stamps in compared are those that the reader will compare it with; see [model.Stamp.Among].
+func Describe(h *model.History, i int, compared ...model.Stamp) string {
 	op := &h.Ops[i]
-	call := fmt.Sprintf("%s calls %v on lock %s", Caller(h, op), op.Kind, trace.Shorten(h.Keys[op.Key]))
+	call := fmt.Sprintf("%s calls %v on lock %s", Caller(h, op), op.Kind, KeyText(h.Keys[op.Key]))
 	if op.Line > 0 {
 		call = location(h, i) + ": " + call
 	}
 
 	var details string
 	if op.Token != 0 {
-		details = ", token " + trace.NumberText(op.Token)
+		details = fmt.Sprint(", token ", op.Token)
 	}
 	if op.Attempts > 1 {
 		details += fmt.Sprintf(", %d attempts", op.Attempts)
@@ -32,12 +33,21 @@ func Describe(h *model.History, i int) string {
 		call, details = call+details, ""
 	}
 
+	called, returned := op.Call.Among(compared), op.Return.Among(compared)
 	if op.Kind == model.Acquire && op.Outcome == model.Indeterminate && op.Token != 0 {
 		return fmt.Sprintf("%s, at %s; it returns indeterminate, and at %s its grant arrives%s",
-			call, model.Seconds(op.Call.At), model.Seconds(op.Return.At), details)
+			call, called, returned, details)
 	}
-	return fmt.Sprintf("%s, at %s; at %s it returns %v%s",
-		call, model.Seconds(op.Call.At), model.Seconds(op.Return.At), op.Outcome, details)
+	return fmt.Sprintf("%s, at %s; at %s it returns %v%s", call, called, returned, op.Outcome, details)
+}
+
+// KeyText returns a key as it is, or in Go's quoted form if it has a character that a reader could not see, such as a
+// tab. A key that begins with a quote is quoted too, so that no two keys have the same text.
+func KeyText(key string) string {
+	if strings.HasPrefix(key, `"`) || strings.ContainsFunc(key, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return strconv.Quote(key)
+	}
+	return key
 }
 
 // Caller returns the display name of op's caller. It uses h.CallerName, falling back to a name like "client 3".

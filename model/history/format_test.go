@@ -99,10 +99,10 @@ func TestDescribe(t *testing.T) {
 	for line, want := range map[string]string{
 		"acquire c1 k 1@100 2@2000 wait 0 busy": "acquire on lock k, at 0.000000100 s; at 0.000002 s it returns busy",
 		"acquire c1 the-ledger-of-the-head-office 1@-1500000000 2@0 wait 0 granted 9007199254740991 lease 1500": "" +
-			"acquire on lock the-ledger…ead-office, at -1.500000 s; " +
-			"at 0.000000 s it returns granted, token 900…740991",
+			"acquire on lock the-ledger-of-the-head-office, at -1.500000 s; " +
+			"at 0.000000 s it returns granted, token 9007199254740991",
 		"release c1 k 1@1000000001 2@2000000000 token 7 tries 2 lane not-found": "release on lock k, token 7, " +
-			"2 attempts, for no caller, at 1.000000 s; at 2.000000 s it returns not-found",
+			"2 attempts, for no caller, at 1.000000001 s; at 2.000000 s it returns not-found",
 	} {
 		h, err := history.Read(strings.NewReader(header + line + "\n"))
 		require.NoError(t, err)

@@ -93,7 +93,7 @@ func (e *Event) callSentence() string {
 		}
 		return text + e.oddityText()
 	case ReleaseCalled:
-		text := fmt.Sprintf("%s calls release: lock %s, token %s", caller, KeyText(e.Key), NumberText(e.Token))
+		text := fmt.Sprintf("%s calls release: lock %s, token %d", caller, KeyText(e.Key), e.Token)
 		if _, part := CallerOf(e.Op); part != PartRelease {
 			text += " (its " + PartText(e.Op) + ")"
 		}
@@ -198,8 +198,8 @@ func (e *Event) clientSentence() string {
 		}
 		return client + " sets its timer to " + Seconds(e.Timer) + " s on its clock"
 	default: // GrantOrphaned
-		return fmt.Sprintf("%s decides to release token %s of lock %s on its own, as an orphan",
-			client, NumberText(e.Token), KeyText(e.Key))
+		return fmt.Sprintf("%s decides to release token %d of lock %s on its own, as an orphan",
+			client, e.Token, KeyText(e.Key))
 	}
 }
 
@@ -208,7 +208,7 @@ func (e *Event) nodeAction() string {
 	conn := e.connText() + ofClient(e.Client)
 	key := KeyText(e.Key)
 	owner := cmp.Or(e.OwnerText(), "unknown")
-	token := NumberText(e.Token)
+	token := fmt.Sprint(e.Token)
 
 	switch e.Kind {
 	case BytesArrived:
@@ -315,7 +315,7 @@ func (e *Event) faultSentence() string {
 	}
 }
 
-func (e *Event) connText() string { return "connection " + NumberText(uint64(e.Conn)) }
+func (e *Event) connText() string { return fmt.Sprint("connection ", e.Conn) }
 
 // onText returns the suffix " on connection N", or "" if the event has no connection.
 func (e *Event) onText() string {
@@ -329,9 +329,9 @@ func (e *Event) onText() string {
 func (e *Event) outcomeText() string {
 	switch {
 	case e.Outcome == Granted && e.Deadline > 0:
-		return fmt.Sprintf("granted, token %s, valid for %s", NumberText(e.Token), Span(e.Deadline))
+		return fmt.Sprintf("granted, token %d, valid for %s", e.Token, Span(e.Deadline))
 	case e.Outcome == Granted:
-		return fmt.Sprintf("granted, token %s, lease %d ms", NumberText(e.Token), e.Lease)
+		return fmt.Sprintf("granted, token %d, lease %d ms", e.Token, e.Lease)
 	case e.Cause != CauseNone:
 		return fmt.Sprintf("%v (%v)", e.Outcome, e.Cause)
 	}
@@ -363,16 +363,15 @@ func (e *Event) forText() string {
 	return fmt.Sprintf(", for caller %d", caller)
 }
 
-// Label summarizes the event's frame, such as "granted a, token 7, owner 3". Long addresses, error codes and keys are
-// shortened.
-func (e *Event) Label() string { return e.messageText(Shorten(escape(e.Word)), ", token ", false) }
+// Label summarizes the event's frame, such as "granted a, token 7, owner 3".
+func (e *Event) Label() string { return e.messageText(", token ", false) }
 
 // BriefLabel is like Label, but writes a token as "#7".
-func (e *Event) BriefLabel() string { return e.messageText(Shorten(escape(e.Word)), " #", false) }
+func (e *Event) BriefLabel() string { return e.messageText(" #", false) }
 
-// messageText formats the event's frame, abbreviating long numbers. The word argument is the display form of e.Word.
-// An acquire's wait and lease are included only if withTerms is true.
-func (e *Event) messageText(word, tokenPrefix string, withTerms bool) string {
+// messageText formats the event's frame. An acquire's wait and lease are included only if withTerms is true.
+func (e *Event) messageText(tokenPrefix string, withTerms bool) string {
+	word := escape(e.Word)
 	const placeholder = "%" // replaced with word below, so that Describe does not escape it a second time
 	m := wire.Message{
 		Op:    e.Frame,
@@ -402,17 +401,14 @@ func (e *Event) messageText(word, tokenPrefix string, withTerms bool) string {
 	text := m.Describe(func(field string, n uint64) string {
 		switch {
 		case field == "token":
-			return tokenPrefix + NumberText(n)
+			return fmt.Sprint(tokenPrefix, n)
 		case e.Owner.Client != None:
-			return ", owner " + NumberText(n)
+			return fmt.Sprint(", owner ", n)
 		}
 		return ""
 	}, withTerms)
 	return strings.Replace(text, placeholder, word, 1)
 }
-
-// NumberText formats a token, owner or connection ID, eliding the middle if it has more than 10 digits.
-func NumberText(n uint64) string { return shorten(strconv.FormatUint(n, 10), 10, 3, 6) }
 
 // frameText returns the event's frame in quotes with all the fields that are set, or a description if the frame is
 // malformed.
@@ -423,9 +419,9 @@ func (e *Event) frameText() string {
 	case e.Frame == wire.OpNone:
 		return e.Label()
 	}
-	text := e.messageText(escape(e.Word), ", token ", e.Lease != 0)
+	text := e.messageText(", token ", e.Lease != 0)
 	if e.ID != 0 {
-		text += ", id " + NumberText(e.ID)
+		text += fmt.Sprint(", id ", e.ID)
 	}
 	return `"` + text + `"`
 }
@@ -435,17 +431,6 @@ func sizeText(n int) string {
 		return "1 byte"
 	}
 	return fmt.Sprintf("%d bytes", n)
-}
-
-// Shorten elides the middle of a name that is longer than 24 bytes.
-func Shorten(name string) string { return shorten(name, 24, 10, 10) }
-
-// shorten keeps only the first and last bytes of a name that is longer than limit.
-func shorten(name string, limit, first, last int) string {
-	if len(name) <= limit {
-		return name
-	}
-	return strings.ToValidUTF8(name[:first]+"…"+name[len(name)-last:], "")
 }
 
 // quotedMax is the maximum number of bytes that Quote shows. Parsers never need more bytes than this to detect an
@@ -485,10 +470,10 @@ func escape(data []byte) string {
 	return b.String()
 }
 
-// OwnerText formats the owner like [NumberText]. It returns "" if the event has none.
+// OwnerText returns the owner's ID in decimal, or "" if the event has none.
 func (e *Event) OwnerText() string {
 	if e.Owner.Client == None {
 		return ""
 	}
-	return NumberText(e.Owner.N)
+	return fmt.Sprint(e.Owner.N)
 }

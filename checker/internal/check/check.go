@@ -66,9 +66,9 @@ func (v *View) CallText(call *facts.Call) string {
 	case call.Invalid:
 		return text + " (invalid on purpose)"
 	case call.Release:
-		return text + " (token " + trace.NumberText(call.ID) + ")"
+		return fmt.Sprintf("%s (token %d)", text, call.ID)
 	case call.Conn != 0: // An acquire's owner is unknown until its request is written.
-		return text + " (owner " + trace.NumberText(call.ID) + ")"
+		return fmt.Sprintf("%s (owner %d)", text, call.ID)
 	}
 	return text
 }

@@ -2,6 +2,7 @@ package contract
 
 import (
 	"cmp"
+	"fmt"
 
 	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
@@ -154,9 +155,9 @@ func differenceText(v *check.View) string {
 	case match.Key != call.Key:
 		return ", which is for " + keyText(v, int16(call.Key))
 	case match.ID != call.ID && call.Release:
-		return ", which has token " + trace.NumberText(call.ID)
+		return fmt.Sprint(", which has token ", call.ID)
 	case match.ID != call.ID:
-		return ", which has owner " + trace.NumberText(call.ID) + ", not " + trace.NumberText(match.ID)
+		return fmt.Sprintf(", which has owner %d, not %d", call.ID, match.ID)
 	}
 	return ""
 }
@@ -194,8 +195,7 @@ func checkCommitted(v *check.View, d *disturbance) {
 	case granted && owner.Token == 0:
 		v.Fail(rule.Committed, call.Called, "the server never granted this acquire")
 	case granted && owner.Token != e.Token, !granted && owner.Token != 0:
-		v.Fail(rule.Committed, facts.RefOfKind(trace.LockGranted), "the server granted it token %s",
-			trace.NumberText(owner.Token))
+		v.Fail(rule.Committed, facts.RefOfKind(trace.LockGranted), "the server granted it token %d", owner.Token)
 	}
 }
 
@@ -205,8 +205,7 @@ func checkReleaseCommitted(v *check.View, d *disturbance) {
 	call := v.Call
 	switch g, cause := v.GrantOf(call.MatchKey), v.Event.Cause; {
 	case v.Server.Holds(call.MatchKey):
-		v.Fail(rule.Committed, facts.RefOfKind(trace.LockGranted), "token %s still holds the lock",
-			trace.NumberText(call.ID))
+		v.Fail(rule.Committed, facts.RefOfKind(trace.LockGranted), "token %d still holds the lock", call.ID)
 	case call.Tainted:
 	case cause == trace.CauseExpired && g.Freed && g.Sends > 1:
 		// A client that sent only one release is exempt, because it cannot know that someone else freed the lock.

@@ -256,7 +256,7 @@ func nodeText(node int16) string {
 }
 
 // ConnText returns a connection's name as it appears in traces.
-func ConnText(id trace.ConnID) string { return "connection " + trace.NumberText(uint64(id)) }
+func ConnText(id trace.ConnID) string { return fmt.Sprint("connection ", id) }
 
 // DescribeClose helps the reader work out which timeout made the client close a connection. It returns a report line
 // stating how long ago the connection was dialed and how long its oldest unanswered request has waited. It also returns

@@ -120,10 +120,10 @@ func (c *Client) failureOf(leak *demux.Leak) *trace.Failure {
 	if leak.Key != "" {
 		f.Request = &trace.Event{Client: client, Op: c.traceOp(leak.Op), Token: leak.Token}
 		key := trace.Quote([]byte(leak.Key))
-		name := fmt.Sprintf("release of %s with token %s", key, trace.NumberText(leak.Token))
+		name := fmt.Sprintf("release of %s with token %d", key, leak.Token)
 		if leak.Token == 0 {
 			f.Request.Owner = trace.Owner{Client: client, N: leak.Owner}
-			name = fmt.Sprintf("acquire of %s with owner %s", key, trace.NumberText(leak.Owner))
+			name = fmt.Sprintf("acquire of %s with owner %d", key, leak.Owner)
 		}
 		note = fmt.Sprintf("client %d's %s %s, so it may never be freed", client, name, leak.Problem)
 	}

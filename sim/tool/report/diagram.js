@@ -60,26 +60,24 @@ const fates = {
 
 const charWidth = 7.5; // generous estimate of a label's average character width, in pixels
 
-// Ways to shorten a message label such as "granted a #7, owner 3", mildest first. A token or an owner keeps its last
-// digits, because they often share a prefix. The owner stays longest, because it identifies the request.
-const abbreviations = [
-  [/(#|owner )[\d…]{2,}(\d{3})/g, '$1…$2'],
-  [/ #[\d…]+(?=, owner)/, ''],
-  [/ \w+(, owner| #)/, '$1'],
-  [/^[\w-]+,? (owner|#)/, '$1'],
-];
-
-// fitLabel shortens a message label to fit the given width in pixels.
-function fitLabel(label, width) {
+// fitLabel shortens a message label such as "granted a #7, owner 3" to fit the given width in pixels. It tries the
+// mildest way first. The owner stays longest, because it identifies the request.
+function fitLabel(timeline, label, width) {
+  const abbreviations = [
+    [/(?<=#|owner )\d+/g, number => lastDigits(timeline, number)],
+    [/ #[\d…]+(?=, owner)/, ''],
+    [/ \w+(, owner| #)/, '$1'],
+    [/^[\w-]+,? (owner|#)/, '$1'],
+  ];
   const room = Math.floor(width / charWidth);
   for (const [pattern, shorter] of abbreviations) if (label.length > room) label = label.replace(pattern, shorter);
   if (label.length <= room) return label;
-  return room > 3 ? label.slice(0, room - 1) + '…' : '';
+  return room > 3 ? label.slice(0, room - 1).replace(/[\d…]+$/, '') + '…' : ''; // part of a number could mislead
 }
 
 // drawMessage draws a message as an arrow between two points. The arrow's style shows whether the message was read,
 // lost, and so on. The label goes in the gap between the client and node lanes, and is omitted if there is no gap.
-function drawMessage({fate, origin, brief}, x1, y1, x2, y2, gap) {
+function drawMessage(timeline, {fate, origin, brief}, x1, y1, x2, y2, gap) {
   const {part, end, word} = fates[fate];
   const direction = Math.sign(x2 - x1);
   const from = x1 + 8 * direction;
@@ -104,7 +102,7 @@ function drawMessage({fate, origin, brief}, x1, y1, x2, y2, gap) {
   const anomaly = origin ?? word;
   const room = gap.right - gap.left - (anomaly ? anomaly.length + 1 : 0) * charWidth;
   return [arrow, svg('text', {transform: along, y: -5, 'text-anchor': direction > 0 ? 'start' : 'end'},
-    fitLabel(brief, room), anomaly && svg('tspan.anomaly', ' ' + anomaly))];
+    fitLabel(timeline, brief, room), anomaly && svg('tspan.anomaly', ' ' + anomaly))];
 }
 
 function zigzag(x1, y1, x2, y2) {
@@ -124,7 +122,7 @@ function drawBand(timeline, band, x, from, to, step) {
   if (band.kind === 'waits') return svg('path', {class: 'band waits ' + color, d: `M${x} ${from}V${to}`});
   const namePosition = band.slot > 0 ? {x: left + 3, y: from - 3} : {x: left - 5, y: from + 4, 'text-anchor': 'end'};
   const digits = Math.floor((step - 20 - band.slot * (width + 2)) / charWidth); // how many fit before the next lane
-  const name = band.name?.length > digits ? digits > 2 && '…' + band.name.slice(1 - digits) : band.name;
+  const name = band.name && [band.name, lastDigits(timeline, band.name)].find(text => text.length <= digits);
   const fits = band.label && width > 9 && height > 20 + band.label.length * 6;
   return svg('g', {class: `band ${band.kind} ${color}`},
     svg('rect', {x: left, y: from, width, height, rx: 2}),
@@ -217,7 +215,7 @@ class Diagram {
       if (band.overlapEnd) part.append(this.drawConflict(band, from));
     }
     for (const {message, x1, y1, x2, y2} of this.messages) {
-      if (near(y1, y2)) group('message', message.sent, drawMessage(message, x1, y1, x2, y2, gap));
+      if (near(y1, y2)) group('message', message.sent, drawMessage(timeline, message, x1, y1, x2, y2, gap));
     }
     for (const {event, y} of this.events) {
       const kind = event.causal || timeline.causal.length === 0 ? `event ${event.kind}` : 'event aside';

@@ -217,7 +217,7 @@ function follow() {
 }
 
 function drawLegend() {
-  const message = (fate, origin) => svg('svg', {width: 64, height: 16}, drawMessage({fate, origin}, -4, 8, 66, 8));
+  const message = (fate, origin) => svg('svg', {width: 64, height: 16}, drawMessage(timeline, {fate, origin}, -4, 8, 66, 8));
   const band = kind => svg('svg', {width: 16, height: 16}, drawBand(timeline, {kind, slot: 0}, 8, 1, 15, 30));
   const shapes = [
     [message('read'), 'arrived'],
@@ -229,7 +229,7 @@ function drawLegend() {
       dials: 'not open'})
       .map(([kind, name]) => [band(kind), name]),
   ];
-  const fullNames = new Map([...timeline.run.locks, ...timeline.run.legend ?? []]
+  const fullNames = new Map(timeline.run.locks
     .filter(({name, full}) => name !== full).map(({name, full, quoted}) => [name, quoted ?? full]));
   const key = name => html('kbd', name);
   fill(byId('legend'),

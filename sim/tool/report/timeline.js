@@ -1,5 +1,17 @@
 // The run page's data model. It parses a timeline and derives the diagram's lanes, bands and rows.
 
+// distinguishingDigits returns how many final digits tell apart the run's tokens, its owners and its connections.
+function distinguishingDigits({events, connections}) {
+  const kinds = [events.map(e => e.token), events.map(e => e.owner), connections.map(c => c.number)]
+    .map(numbers => [...new Set(numbers.filter(Boolean))]);
+  let digits = 3;
+  while (kinds.some(numbers => new Set(numbers.map(n => n.slice(-digits))).size < numbers.length)) digits++;
+  return digits;
+}
+
+// lastDigits shortens a number for the diagram, which has little room. Different numbers stay different.
+const lastDigits = ({digits}, number) => number.length > digits + 1 ? '…' + number.slice(-digits) : number;
+
 // readTimeline parses the JSON lines of a run. Package timeline documents the format.
 function readTimeline(text) {
   const timeline = {events: [], messages: [], connections: [], evidence: [], steps: new Map()};
@@ -24,6 +36,7 @@ function readTimeline(text) {
   timeline.clients = new Set(timeline.events.map(event => event.client).filter(Boolean));
   // The events of the fully recorded steps. Before these steps, a long run keeps only events relevant to the failure.
   timeline.complete = timeline.events.filter(event => event.step >= (timeline.run.excerpt?.first_step ?? 0));
+  timeline.digits = distinguishingDigits(timeline);
   timeline.causal = timeline.events.filter(event => event.causal);
   // The numbers of the events that the failure cites, each with its own number, in the order of the run.
   const cited = new Set(timeline.evidence.map(item => item.event).filter(Boolean));
@@ -104,8 +117,6 @@ function bandsOf(timeline) {
     open.delete(key);
   };
 
-  const names = new Map((timeline.run.legend ?? []).map(({name, full}) => [full, name]));
-  const nameOf = token => names.get(token) ?? token;
   const after = at => timeline.events.find(event => event.at_ns >= at)?.n ?? Infinity;
   for (const event of timeline.events) {
     const caller = callerLane(event);
@@ -126,7 +137,7 @@ function bandsOf(timeline) {
         break;
       }
       case 'lock-granted':
-        start(event.lock + token, 'held', laneOf('lock', event.lock), event, {label: '#' + nameOf(event.token)});
+        start(event.lock + token, 'held', laneOf('lock', event.lock), event, {label: '#' + lastDigits(timeline, event.token)});
         break;
       case 'lock-freed': end(event.lock + token, event); break;
       case 'leader-changed':

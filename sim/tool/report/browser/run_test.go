@@ -112,10 +112,10 @@ func TestLabelsCoverNoLane(t *testing.T) {
 		return reads
 	})
 	for i := range r.Timeline.Connections {
-		r.Timeline.Connections[i].Number = "900…741033"
+		r.Timeline.Connections[i].Number = fmt.Sprint(9007199254741033 + i)
 	}
 	for i := range r.Timeline.Messages {
-		r.Timeline.Messages[i].Brief = "not-found key999 #900…741033"
+		r.Timeline.Messages[i].Brief = "not-found key999 #9007199254741033"
 	}
 
 	for _, view := range []string{"client 2", "everything"} {

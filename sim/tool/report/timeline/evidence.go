@@ -54,7 +54,7 @@ func (r *Recorder) withRequest(sentence string, n int) string {
 	caller := trace.CallerText(e.Client, e.Op)
 	switch {
 	case call.raw.Kind == trace.ReleaseCalled:
-		return strings.Replace(sentence, caller, caller+" (token "+trace.NumberText(call.raw.Token)+")", 1)
+		return strings.Replace(sentence, caller, caller+" (token "+call.Token+")", 1)
 	case call.raw.Kind == trace.AcquireCalled && len(written) > 0:
 		return strings.Replace(sentence, caller, caller+" (owner "+written[len(written)-1].Owner+")", 1)
 	}
@@ -353,7 +353,7 @@ func (r *Recorder) historyEvidence(res *sim.Result) (evidence []Evidence, explan
 	if res.Property == checker.TimedOutWhileFree && len(holders) > 0 {
 		grant := holders[len(holders)-1]
 		evidence = append(evidence, Evidence{Text: grant.Text, Event: grant.N})
-		line := "in fact, token " + trace.NumberText(grant.raw.Token) + " held the lock, for owner " + grant.Owner
+		line := "in fact, token " + grant.Token + " held the lock, for owner " + grant.Owner
 		for _, e := range r.timeline.Select(func(e *Event) bool { return isOutcomeOf(e, grant.lifecycles.acquire) }) {
 			evidence = append(evidence, Evidence{Text: e.Text, Event: e.N})
 			line += fmt.Sprintf("; in step %d, %s", e.Step, r.withRequest(e.Text, e.N))

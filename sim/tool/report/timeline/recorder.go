@@ -47,7 +47,6 @@ type Recorder struct {
 
 	conns   map[connKey]int // indices into timeline.Connections
 	keys    map[int16]bool  // the keys that occur in events
-	named   map[Name]bool   // names already in the legend
 	replied map[int]bool    // commits and Byzantine faults whose reply has been written
 
 	history *recorder.Recorder
@@ -81,7 +80,6 @@ func NewRecorder(f *replay.File) *Recorder {
 		history:    &recorder.Recorder{},
 		index:      newCauseIndex(),
 		lifecycles: newLifecycleIndex(),
-		named:      map[Name]bool{},
 		conns:      map[connKey]int{},
 		keys:       map[int16]bool{},
 		replied:    map[int]bool{},
@@ -168,7 +166,6 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		Clients:   r.header.Clients,
 		Callers:   r.header.Callers,
 		Locks:     []Name{},
-		Legend:    t.Run.Legend,
 
 		Summary:    res.Summary,
 		Limits:     r.header.Limits,
@@ -309,11 +306,6 @@ func (r *Recorder) observe(raw trace.Event) {
 	r.append(v)
 
 	r.keys[e.Key] = true
-	if !e.LeaderCheck {
-		r.addToLegend(trace.NumberText(e.Token), strconv.FormatUint(e.Token, 10))
-	}
-	r.addToLegend(trace.NumberText(e.Owner.N), strconv.FormatUint(e.Owner.N, 10))
-	r.addToLegend(trace.NumberText(uint64(e.Conn)), strconv.FormatUint(uint64(e.Conn), 10))
 }
 
 // matters reports whether the detail e on connection c is important enough in this run to become a numbered event.
@@ -364,13 +356,6 @@ func (r *Recorder) append(v Event) {
 // event returns the event with number n.
 func (r *Recorder) event(n int) *Event { return &r.timeline.Events[r.positions[n-1]] }
 
-func (r *Recorder) addToLegend(short, full string) {
-	if name := (Name{Name: short, Full: full}); short != full && !r.named[name] {
-		r.named[name] = true
-		r.timeline.Run.Legend = append(r.timeline.Run.Legend, name)
-	}
-}
-
 // connection returns the Connection on which e occurred, adding it to the timeline if necessary. If the event does not
 // involve a connection, the result is a placeholder whose ID is 0.
 func (r *Recorder) connection(e *trace.Event) *Connection {
@@ -385,7 +370,7 @@ func (r *Recorder) connection(e *trace.Event) *Connection {
 			ID:          len(t.Connections) + 1,
 			Client:      hostName(e.Client),
 			Incarnation: int(e.Incarnation),
-			Number:      trace.NumberText(uint64(e.Conn)),
+			Number:      fmt.Sprint(e.Conn),
 		})
 	}
 	c := &t.Connections[r.conns[key]]
@@ -423,9 +408,7 @@ func (v *Event) setFields(e *trace.Event) {
 	if e.Key != trace.None {
 		v.Lock = trace.KeyText(e.Key)
 	}
-	if e.Owner.Client != trace.None {
-		v.Owner = e.OwnerText()
-	}
+	v.Owner = e.OwnerText()
 	if e.Token != 0 {
 		v.Token = strconv.FormatUint(e.Token, 10)
 	}

@@ -8,7 +8,7 @@
 //
 // Each line is an object with a single field, which names the type of the line:
 //
-//	{"run":{"version":3,"seed":"7","scenario":"swarm","verdict":"violation","property":"ends-sent",…}}
+//	{"run":{"version":4,"seed":"7","scenario":"swarm","verdict":"violation","property":"ends-sent",…}}
 //	{"connection":{"id":1,"client":"0","number":"1","node":"0","dialled":3,"opened":4}}
 //	{"event":{"n":5,"step":3,"at_ns":0,"kind":"frame-written","text":"client 0 writes …","client":"0",…}}
 //	{"detail":{"step":3,"at_ns":0,"kind":"write-started","text":"client 0 starts a write of 43 bytes …"}}
@@ -28,7 +28,7 @@
 // Tokens are encoded as strings, because they can exceed 2^53 and would lose precision as JSON numbers. The IDs of
 // clients, callers, nodes, locks and owners are strings too. Events, connections and messages are numbered from 1.
 // These numbers serve only as cross-references within a timeline; the text and HTML formats identify events by step.
-// Long names are abbreviated in event text and spelled out in the run's "legend" field.
+// Event text gives each lock a short name, and the run's "locks" field has its key.
 package timeline
 
 import (
@@ -38,7 +38,7 @@ import (
 )
 
 // formatVersion is the version of the JSON format. It changes when a field is renamed or changes its meaning.
-const formatVersion = 3
+const formatVersion = 4
 
 // A Timeline is the annotated trace of one run.
 type Timeline struct {
@@ -87,9 +87,8 @@ type Run struct {
 
 	Nodes   int    `json:"nodes"`
 	Clients int    `json:"clients"`
-	Callers int    `json:"callers"`          // callers per client
-	Locks   []Name `json:"locks"`            // the keys that occur in the run
-	Legend  []Name `json:"legend,omitempty"` // all other abbreviated names
+	Callers int    `json:"callers"` // callers per client
+	Locks   []Name `json:"locks"`   // the keys that occur in the run
 
 	Limits []string `json:"limits,omitempty"` // the client's table limits that are below their defaults
 
@@ -103,7 +102,7 @@ type Excerpt struct {
 	Last  int64 `json:"last_step"`
 }
 
-// Name pairs an abbreviation with the full name.
+// Name pairs a lock's short name with its key.
 type Name struct {
 	Name string `json:"name"`
 	Full string `json:"full"`
