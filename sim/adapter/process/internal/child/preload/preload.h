@@ -23,6 +23,8 @@
 #pragma once
 
 #define _GNU_SOURCE
+// Otherwise glibc's headers define getchar and getline inline, and Clang then does not export our versions.
+#define __NO_INLINE__ 1
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
