@@ -27,7 +27,7 @@
 //	harm.go         the client does not fail or delay a call, or close its connection, without reason
 //
 // When two inputs race, the client may act as if either came first, but it must react to one of them. Once the trace
-// cannot show whether a release is a caller's or the client's own, only the checks in twins.go apply to that client.
+// cannot show whether a release is a caller's or the client's own, only some checks apply; see [Checks.Observe].
 //
 // Do not fix a false alarm by adding a special case. Either the check assumes too much and should be relaxed, or the
 // list in disturbance.go is incomplete.
@@ -61,10 +61,46 @@ type Checks struct {
 
 // Observe checks one client event. The order of the checks matters because a report highlights the first failure. If
 // two checks can detect the same mistake, the more specific one runs first.
+//
+// Observe and CheckReactions stop halfway for a client that has had twins; see "Twins" in PROTOCOL.md. A check belongs
+// in the first half only if it never asks whether a release is a caller's or the client's own. A check of one call
+// qualifies if it skips tainted calls, such as the caller's twin. A check does not qualify if it needs to know what is
+// in the release lane, or that a call is undisturbed. Package policy, which tracks the lane throughout, does not run
+// after twins at all.
 func (k *Checks) Observe(v *check.View) {
 	d := &k.disturbance
 	d.update(v, &k.cancels)
-	k.observeDespiteTwins(v, d)
+	switch v.Event.Kind {
+	case trace.OutcomeReached:
+		checkReturnsOnce(v)
+		if v.Call != nil {
+			checkResult(v, d)
+			checkClaimAboutSending(v)
+			checkCommitted(v, d)
+			checkGrantTerms(v)
+			checkGrantNotReleased(v)
+			checkRecovers(v)
+			countReturn(v)
+		}
+	case trace.FrameWritten:
+		checkWellFormed(v)
+		checkNoResend(v)
+		checkAcquireWanted(v)
+		checkTerms(v)
+		checkRelease(v)
+	case trace.DialStarted:
+		checkAddress(v, &k.hint)
+		checkNoDialAfterClose(v)
+	case trace.ConnClosed:
+		countClose(v)
+	}
+	k.unwritten.observe(v)
+	// As an optimization, the remaining checks skip routine events unless there is a new disturbance.
+	if d.fresh || !v.IsRoutine() {
+		k.cancels.observe(v)
+		k.pace.observe(v)
+		k.inactivity.observe(v)
+	}
 	if v.HadTwins {
 		return
 	}
@@ -90,12 +126,25 @@ func (k *Checks) Observe(v *check.View) {
 
 // CheckReactions reports required actions that the client failed to take within its slack.
 func (k *Checks) CheckReactions(v *check.View) {
-	k.checkReactionsDespiteTwins(v)
+	checkCallsReact(v)
+	checkFatalFrames(v)
+	k.cancels.check(v)
+	checkShutDown(v)
 	if !v.HadTwins {
 		k.orphans.check(v)
 		k.racedGrant.check(v)
 		k.delay.check(v, &k.disturbance)
 	}
+}
+
+// CheckTimers reports operations that the client should have timed out by now.
+func (k *Checks) CheckTimers(v *check.View) {
+	k.cancels.check(v)
+	checkStalls(v)
+	checkCallsEnd(v)
+	checkCloseEnds(v)
+	checkLeavesFrozenNode(v)
+	k.inactivity.check(v)
 }
 
 // CopyFrom copies src into k, reusing k's buffers.
