@@ -120,7 +120,7 @@ func failMismatch(v *check.View, others rule.Set) {
 		v.FailAll(facts.MostSpecific(in.Rules), others, in.EventRef,
 			"%v does not answer its request%s", in.EventRef, cmp.Or(elsewhere, differenceText(v)))
 	default:
-		v.FailAll(rule.Match, others, facts.RefOfKind(trace.FrameWritten), "the call has not received a reply")
+		v.FailAll(rule.Match, others, facts.RefOfKind(trace.FrameWritten), "no reply has given the call a result")
 	}
 }
 

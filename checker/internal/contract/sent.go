@@ -145,8 +145,8 @@ type unwritten struct {
 }
 
 type returnedAcquire struct {
-	mayAppear bool // the client is still allowed to write the request
-	cancelled bool `state:"report"`
+	mayAppear bool  // the client is still allowed to write the request
+	claim     claim `state:"report"`
 
 	// leftAt is when a cancelled call last returned without a claim. Its request may be in the buffer of a connection
 	// that was dialed by then, but must not move to a later one.
@@ -155,12 +155,23 @@ type returnedAcquire struct {
 
 type withdrawal struct {
 	facts.MatchKey
-	cancelled bool `state:"report"`
+	claim claim `state:"report"`
 }
+
+// A claim is the return of a call whose outcome rules out sending its request.
+type claim struct {
+	returned  facts.EventRef
+	cancelled bool
+}
+
+func claimOf(v *check.View) claim { return claim{facts.RefTo(v.Event), v.Call.Cancelled} }
 
 func (k *unwritten) observe(v *check.View) {
 	switch e := v.Event; e.Kind {
 	case trace.OutcomeReached:
+		if v.Call != nil && v.Call.Sent && !v.Call.Release {
+			k.forgetClaim(v.Call)
+		}
 		if v.Call != nil && (!hasResult(v) || v.MayTakeUnmatched(e)) {
 			k.recordReturn(v)
 		}
@@ -187,14 +198,27 @@ func (k *unwritten) recordReturn(v *check.View) {
 		}
 	case facts.Writing:
 		if !hasResult(v) && claimsNotSent(v) && !call.Tainted && !mayShareRequest(v) {
-			k.withdrawn = append(k.withdrawn, withdrawal{call.MatchKey, call.Cancelled})
+			k.withdrawn = append(k.withdrawn, withdrawal{call.MatchKey, claimOf(v)})
 		}
 	}
 }
 
+// termsOf returns the key of an acquire in unwritten.acquires.
+func termsOf(call *facts.Call) facts.MatchKey {
+	return facts.MatchKey{Key: call.Key, ID: uint64(facts.CeilSeconds(call.Lease))}
+}
+
+// forgetClaim drops the claim of an earlier acquire with the same key and lease as call, which was sent. Another frame
+// with them is still a violation, but more likely a copy of call's request, so the earlier outcome is no evidence.
+func (k *unwritten) forgetClaim(call *facts.Call) {
+	if a := k.acquires.Find(termsOf(call)); a != nil && !a.mayAppear && a.leftAt.Step == 0 {
+		k.acquires.Delete(termsOf(call))
+	}
+}
+
 func (k *unwritten) recordAcquire(v *check.View, call *facts.Call) {
-	a := k.acquires.Add(facts.MatchKey{Key: call.Key, ID: uint64(facts.CeilSeconds(call.Lease))})
-	a.cancelled = call.Cancelled
+	a := k.acquires.Add(termsOf(call))
+	a.claim = claimOf(v)
 	inDoubt := v.Event.Outcome.InDoubt()
 	leftInBuffer := inDoubt && call.Cancelled && v.HasSlack()
 	if leftInBuffer {
@@ -222,7 +246,7 @@ func (k *unwritten) checkAcquireWithoutCall(v *check.View) {
 				"its call was cancelled and returned before this connection was dialed")
 		}
 	default:
-		k.withdrawn = append(k.withdrawn, withdrawal{facts.MatchKeyOf(e), returned.cancelled})
+		k.withdrawn = append(k.withdrawn, withdrawal{facts.MatchKeyOf(e), returned.claim})
 	}
 }
 
@@ -233,8 +257,8 @@ func (k *unwritten) checkWithdrawn(v *check.View) {
 		return
 	}
 	if v.Event.Kind != trace.FrameUnsent {
-		v.FailAll(rule.NotSent, cancelIf(w.cancelled), facts.RefOfKind(trace.OutcomeReached),
-			"the caller was already told that this request was not sent")
+		v.FailAll(rule.NotSent, cancelIf(w.claim.cancelled), w.claim.returned,
+			"its call had already ended as %v, so this request must not be sent", w.claim.returned.Outcome)
 	}
 	k.withdrawn = facts.Remove(k.withdrawn, w)
 }

@@ -22,8 +22,9 @@ type EventRef struct {
 	key, node, ownerClient int16
 	leaderCheck, failed    bool
 
-	Kind  trace.Kind
-	Frame wire.Op
+	Kind    trace.Kind
+	Frame   wire.Op
+	Outcome trace.Outcome
 }
 
 // RefTo returns an EventRef for e.
@@ -32,7 +33,7 @@ func RefTo(e *trace.Event) EventRef {
 		Step: e.Step, Conn: e.Conn, Token: e.Token, Size: uint32(e.Size), Kind: e.Kind, Frame: e.Frame,
 		wait: e.Wait, lease: e.Lease, at: e.At, local: e.Local, deadline: e.Deadline, op: e.Op,
 		id: e.ID, owner: e.Owner.N, offset: e.Offset, key: e.Key, node: e.Node, ownerClient: e.Owner.Client,
-		leaderCheck: e.LeaderCheck, failed: e.Failed,
+		leaderCheck: e.LeaderCheck, failed: e.Failed, Outcome: e.Outcome,
 	}
 }
 
@@ -46,7 +47,7 @@ func (c *Client) EventOf(m *EventRef) *trace.Event {
 		ID: m.id, Owner: trace.Owner{Client: m.ownerClient, N: m.owner}, Token: m.Token, Offset: m.offset,
 		Wait: m.wait, Lease: m.lease, Size: int(m.Size),
 		Key: m.key, Node: m.node, Kind: m.Kind, Frame: m.Frame, LeaderCheck: m.leaderCheck, Failed: m.failed,
-		Buffered: m.Kind == trace.ReplyRead && c.HasSlack(),
+		Outcome: m.Outcome, Buffered: m.Kind == trace.ReplyRead && c.HasSlack(),
 	}
 }
 

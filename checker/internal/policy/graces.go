@@ -144,6 +144,8 @@ func (k *graces) mayBeOver(v View) bool {
 // text describes how far the cancelled acquires are from closing their connection.
 func (k *graces) text(v View) string {
 	switch {
+	case k.mayBeOver(v):
+		return "the cancelled acquires may have run out of time, but the core had set no timer for this step"
 	case k.pause.may:
 		return fmt.Sprintf("cancelled acquires piled up %s, and their replies may take %s",
 			v.Ago(k.pause.maySince), check.Limit("CancelGrace", v.CancelGrace))

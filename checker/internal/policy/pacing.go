@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"fmt"
 	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/client/demux"
@@ -57,8 +58,7 @@ func (k *pacing) checkDial(v View, l *lane) {
 		v.Fail(rule.Pacing, facts.RefOfKind(trace.DialStarted), "the core last dialed %s, but must wait for %s",
 			v.Ago(k.dialedAt), check.Limit("DialSpacing", v.DialSpacing))
 	case !v.MayHavePassed(k.since, least):
-		v.Fail(rule.Pacing, k.left, "the last connection went down %s, but %s", v.Ago(k.since),
-			k.limitText(v, "requires", least))
+		v.Fail(rule.Pacing, k.left, "%s", k.limitText(v, "requires", least))
 	default:
 		v.Exercise(rule.Pacing)
 	}
@@ -80,30 +80,35 @@ func (k *pacing) checkTimers(v View, l *lane) {
 	if !v.HasPassed(due, 0) {
 		return
 	}
-	idle := func() string {
-		return v.Lasted(k.since) + ", but " + k.limitText(v, "allows", k.current(&v.Client).most)
+	idle := func(since facts.Moment) string {
+		text := v.Lasted(since) + " after the dial was due"
+		if k.since.Step != 0 {
+			text += "; " + k.limitText(v, "allows", k.current(&v.Client).most)
+		}
+		return text
 	}
 	if call := firstQueued(v, anyCall); call != nil {
 		v.Omit(rule.Pacing, v.EventOf(&call.Called), facts.RefOfKind(trace.DialStarted),
-			"the core had no connection and did not dial %s", idle())
+			"the core had no connection and did not dial %s", idle(facts.Later(due, call.Start)))
 	}
 
 	// This check may run long after the dial was due, so test whether the core still had each release at that time.
 	for i := range l.entries {
 		o := &l.entries[i]
 		if o.required && !v.MayHavePassed(o.earliest, v.LaneTimeout+v.Running-due.Running) && !o.hasCall(v) {
-			o.omit(v, "the core did not dial to release it "+idle())
+			o.omit(v, "the core did not dial to release it "+idle(due))
 		}
 	}
 }
 
-// limitText explains one bound of the current pause. The verb is "requires" or "allows".
+// limitText compares the current pause with one of its bounds. The verb is "requires" or "allows".
 func (k *pacing) limitText(v View, verb string, limit trace.Time) string {
 	when := "after the failures since a request was last answered"
 	if v.Shutdown.Called {
 		when = "during Close"
 	}
-	return when + ", " + backoffNames[k.backoff] + " " + verb + " a pause of " + trace.Span(limit)
+	return fmt.Sprintf("the last connection went down %s, and %s, %s %s a pause of %s",
+		v.Ago(k.since), when, backoffNames[k.backoff], verb, trace.Span(limit))
 }
 
 func (k *pacing) encode(e *facts.Encoder, o *demux.Options) {
