@@ -208,7 +208,7 @@ func TestErrors(t *testing.T) {
 	_, err = load(t.Context(), "truncated", code[:len(code)/2], nil)
 	require.ErrorIs(t, err, errMalformed)
 	_, err = load(t.Context(), "empty", code[:8], nil)
-	require.ErrorIs(t, err, errNotGuest)
+	require.ErrorIs(t, err, errUnmetered)
 	_, err = load(t.Context(), faultyPackage, code, []string{"SKIP_MAIN=1"})
 	require.ErrorIs(t, err, errNotGuest)
 }
