@@ -12,6 +12,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/scenario"
 )
 
 // headerOf returns the trace header for a run with parameters p.
@@ -23,26 +24,35 @@ func headerOf(p cluster.Params, a *adapter.Adapter) *trace.Header {
 	h.Keys = slices.Clone(h.Keys)
 	h.Parameters = listParameters(p)
 	if o, ok := p.Tuning.(*demux.Options); ok {
-		h.Limits = loweredLimits(o)
+		h.Options = changedOptions(*o)
 	}
 	return &h
 }
 
-// loweredLimits lists the table limits that o sets below their defaults. A failure that needs a full table looks
-// impossible to a reader who assumes the default.
-func loweredLimits(o *demux.Options) (limits []string) {
-	defaults, _ := demux.Options{}.WithDefaults() // The error says only that there are no addresses.
-	add := func(name string, limit, usual int) {
-		if 0 < limit && limit < usual {
-			limits = append(limits, fmt.Sprint(name, "=", limit))
+// changedOptions returns the value for [trace.Header.Options]. Shrinking resets the options that a failure does not
+// need, so those that remain are a lead.
+func changedOptions(o demux.Options) []string {
+	changed := optionsBeyond(o, scenario.BaselineOptions())
+	// Many runs discard the baseline for the client's defaults, and then only add an identity.
+	if beyondDefaults := optionsBeyond(o, demux.Options{Jitter: o.Jitter}); len(beyondDefaults) < len(changed) {
+		return append([]string{"default options"}, beyondDefaults...)
+	}
+	return changed
+}
+
+// optionsBeyond lists the options that have another effective value in o than in base.
+func optionsBeyond(o, base demux.Options) (names []string) {
+	list := func(o demux.Options) []trace.Parameter {
+		o, _ = o.WithDefaults() // The error says only that there are no addresses.
+		return appendFields(nil, "", "", reflect.ValueOf(o))
+	}
+	usual := list(base)
+	for _, p := range list(o) {
+		if !slices.Contains(usual, p) {
+			names = append(names, p.Name+"="+p.Value)
 		}
 	}
-	add("MaxAcquires", o.MaxAcquires, defaults.MaxAcquires)
-	add("MaxReleases", o.MaxReleases, defaults.MaxReleases)
-	add("MaxHeld", o.MaxHeld, defaults.MaxHeld)
-	add("MaxLane", o.MaxLane, defaults.MaxLane)
-	add("MaxClosing", o.MaxClosing, defaults.MaxClosing)
-	return limits
+	return names
 }
 
 // listParameters lists the fields of params by group. Each nested struct forms a group, and the remaining fields form

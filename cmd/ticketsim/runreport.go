@@ -177,9 +177,9 @@ func (r *runReport) printDetails(w io.Writer) (err error) {
 
 func (r *runReport) sizeText() string {
 	if t := r.timeline; t != nil {
-		return report.SizeText(&t.Result, t.Run.Nodes, t.Run.Clients, t.Run.Limits, t.Run.Shrunk)
+		return report.SizeText(&t.Result, t.Run.Nodes, t.Run.Clients, t.Run.Options, t.Run.Shrunk)
 	}
-	return report.SizeText(&r.Result, r.header.Nodes, r.header.Clients, r.header.Limits, 0)
+	return report.SizeText(&r.Result, r.header.Nodes, r.header.Clients, nil, 0)
 }
 
 // printOtherFailures writes the run's violations other than its verdict, and the failures of any fuzzed runs.

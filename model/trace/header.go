@@ -9,7 +9,10 @@ type Header struct {
 	Traits         Traits
 
 	Parameters []Parameter // all parameters drawn from the seed
-	Limits     []string    // the client's table limits that are below their defaults, such as "MaxHeld=1"
+
+	// Options lists our client's options that differ from the simulator's baseline, such as "MaxHeld=1". If it begins
+	// with "default options", it lists those that differ from the client's defaults instead.
+	Options []string
 }
 
 // A Parameter is a randomly drawn configuration value, formatted for display.

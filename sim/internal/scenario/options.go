@@ -16,6 +16,14 @@ func (p *builder) options() demux.Options {
 	return o
 }
 
+// BaselineOptions returns the client's options in a run that varies none of them.
+func BaselineOptions() demux.Options {
+	var p builder
+	defaults(&p)
+	completeOptions(&p)
+	return p.Core
+}
+
 // useDefaultOptions discards the randomly drawn client options. It also makes faults last longer, to match the longer
 // default timeouts.
 func useDefaultOptions(p *builder) {

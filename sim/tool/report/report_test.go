@@ -7,12 +7,14 @@ import (
 	"io"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/client/demux"
+	"ticketing/client/demux/demuxtest"
 	"ticketing/model/rule"
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -23,6 +25,7 @@ import (
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
 	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
@@ -101,15 +104,36 @@ func TestReportsOmitWhatClientLacks(t *testing.T) {
 	}
 }
 
-func TestSizeNamesLoweredLimits(t *testing.T) {
-	var h trace.Header
-	c := sim.Config{Scenario: "capacity", Ops: 2, Start: func(got *trace.Header) { h = *got }}
-	seedtest.Find(t, 1000, "lowers MaxHeld", func(seed uint64) bool {
-		_, err := sim.Run(seed, c)
+// A shrunk run keeps only the options that its failure needs, and its heading names them.
+func TestHeadingNamesTheOptionsThatMatter(t *testing.T) {
+	for want, matters := range map[string]func(o demux.Options) bool{
+		`1 client;`:                             func(demux.Options) bool { return true },
+		`1 client with ConnectTimeout=\d+ms;`:   func(o demux.Options) bool { return o.ConnectTimeout < time.Second },
+		`1 client with MaxHeld=\d+;`:            func(o demux.Options) bool { return 0 < o.MaxHeld && o.MaxHeld < 99 },
+		`1 client with Backoff.Own=1ns\.\.1ns;`: func(o demux.Options) bool { return o.Backoff.Own.Cap == 1 },
+		`1 client with default options;`:        func(o demux.Options) bool { return o.MaxLane == 0 },
+	} {
+		a := core.New(func(o demux.Options) (demux.Core, error) {
+			if matters(o) {
+				return demuxtest.New(demuxtest.BusyForTimedOut)(o)
+			}
+			return demux.New(o)
+		})
+		a.ShrinkSteps = 100_000
+		s := session.New(a)
+		var run replay.Recording
+		seedtest.Find(t, 1000, "fails with "+want, func(seed uint64) bool {
+			var err error
+			run.File, run.Result, err = replay.Record(s, seed, sim.Config{Scenario: "swarm", Ops: 16, Clients: 1})
+			require.NoError(t, err)
+			return run.Result.Fails() && run.Result.Length() < 100
+		})
+		shrunk, _, err := s.Shrink(t.Context(), run)
 		require.NoError(t, err)
-		return slices.Contains(h.Parameters, trace.Parameter{Group: "tuning", Name: "MaxHeld", Value: "1"})
-	})
-	require.Regexp(t, `(?s)1 client with .*MaxHeld=1\b`, SizeText(&sim.Result{}, 1, 1, h.Limits, 0))
+		events, err := timeline.Of(s, shrunk.File)
+		require.NoError(t, err)
+		require.Regexp(t, want, strings.Join(strings.Fields(RunText(events)), " "))
+	}
 }
 
 func TestOnlyFailuresHaveCommands(t *testing.T) {

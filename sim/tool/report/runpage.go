@@ -89,7 +89,7 @@ func (r *Run) Write(w io.Writer) error {
 	p := page{Title: names[0] + ": " + cmp.Or(run.Title, run.Verdict)}
 
 	err := errors.Join(
-		p.addJSON("names", append(names, run.Limits...)),
+		p.addJSON("names", append(names, run.Options...)),
 		p.addJSON("summary", append(detailRows(&run.Summary, run.ClientName()), parameterRows(run.Parameters)...)),
 		p.add("timeline", r.Timeline.WriteJSON),
 		p.addJSON("plot", r.plot),

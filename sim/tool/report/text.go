@@ -20,12 +20,12 @@ import (
 
 // RunText returns the account of a run that did not pass: its size, its events, and then its explanation.
 func RunText(t *timeline.Timeline) string {
-	return SizeText(&t.Result, t.Run.Nodes, t.Run.Clients, t.Run.Limits, t.Run.Shrunk) + t.Text() + ExplanationText(t)
+	return SizeText(&t.Result, t.Run.Nodes, t.Run.Clients, t.Run.Options, t.Run.Shrunk) + t.Text() + ExplanationText(t)
 }
 
-// SizeText returns the line that gives a run's size and the faults that occur in it. For limits, see [trace.Header].
+// SizeText returns the line that gives a run's size and the faults that occur in it. For options, see [trace.Header].
 // shrunkFrom is the number of steps before shrinking, or 0.
-func SizeText(r *sim.Result, nodes, clients int, limits []string, shrunkFrom int64) string {
+func SizeText(r *sim.Result, nodes, clients int, options []string, shrunkFrom int64) string {
 	length := Plural(r.Length(), "step")
 	// Length stops at the violation, but a run continues after a check catches a deliberate server fault.
 	if !r.Fails() {
@@ -46,8 +46,8 @@ func SizeText(r *sim.Result, nodes, clients int, limits []string, shrunkFrom int
 		faults = "faults: " + strings.Join(names, ", ")
 	}
 	cluster := Plural(nodes, "node") + ", " + Plural(clients, "client")
-	if limits != nil {
-		cluster += " with " + strings.Join(limits, ", ")
+	if options != nil {
+		cluster += " with " + strings.Join(options, ", ")
 	}
 	return trace.Wrap(length+"; "+cluster+"; "+faults, 4)
 }

@@ -168,7 +168,6 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		Locks:     []Name{},
 
 		Summary:    res.Summary,
-		Limits:     r.header.Limits,
 		Parameters: r.header.Parameters,
 	}
 	if res.ShrunkFrom != "" {
@@ -190,6 +189,7 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		t.Result.Injected = r.injected
 	}
 	if res.Verdict != sim.Pass {
+		t.Run.Options = r.header.Options
 		r.explain(res)
 	}
 	r.setBriefs()

@@ -90,7 +90,7 @@ type Run struct {
 	Callers int    `json:"callers"` // callers per client
 	Locks   []Name `json:"locks"`   // the keys that occur in the run
 
-	Limits []string `json:"limits,omitempty"` // the client's table limits that are below their defaults
+	Options []string `json:"options,omitempty"` // see trace.Header.Options; empty if the run passed
 
 	Summary    summary.Summary   `json:"summary"`    // what the run tested
 	Parameters []trace.Parameter `json:"parameters"` // randomly chosen run parameters
