@@ -177,10 +177,7 @@ func replayAgain(s *session.Session, o outcome) (outcome, error) {
 	if err != nil {
 		return o, err
 	}
-	if s.HidesRuns() { // The client first printed in this run, so it must be shown after all.
-		err = rewind(s, o.Replayed.File)
-	}
-	return o.withRepetition(again), err
+	return o.withRepetition(again), nil
 }
 
 // runAgain simulates o's seed a second time, and compares the two runs. The first run told us how long the run is and

@@ -38,25 +38,14 @@ func (c *runCmd) show(t *tool, s *session.Session, o outcome) (r runReport, agai
 			t.showPrint(line)
 		}
 	}
-	// Capturing prints costs a message for each step, so do it only for a client that has printed.
-	runner, isCaptured := replay.Runner(s), s.HidesRuns()
-	if isCaptured {
+	// Capturing prints costs a message for each step. That would double the time of a long run that passes, so such a
+	// run is captured only if the client has printed before.
+	runner := replay.Runner(s)
+	if s.HidesRuns() || o.Result.Verdict != sim.Pass || o.Result.Steps <= timeline.StepsMax {
 		runner = s.Showing(onPrint)
 	}
 	if again, err = file.Replay(runner, recorder.Config(config)); err != nil {
 		return runReport{outcome: o}, again, err
-	}
-	if !isCaptured && s.HidesRuns() { // The client first printed in this run, too late to capture.
-		var retry replay.Recording
-		if err = rewind(s, file); err == nil {
-			r, retry, err = c.show(t, s, o)
-		}
-		if err != nil {
-			return runReport{outcome: o.withRepetition(again)}, again, err
-		}
-		if retry.Result.SameRun(&again.Result) { // A different run must not hide this one's result.
-			return r, retry, nil
-		}
 	}
 
 	r = runReport{outcome: o.withRepetition(again), traced: c.Trace, listsIDs: c.Trace || c.Known != nil}
@@ -72,15 +61,6 @@ func (c *runCmd) show(t *tool, s *session.Session, o outcome) (r runReport, agai
 		r.stream = func(show func(timeline.Event)) error { return streamTrace(s, file, show) }
 	}
 	return r, again, err
-}
-
-// rewind runs file once in a new worker process, so that a client with global state will repeat its second run.
-func rewind(s *session.Session, file *replay.File) error {
-	if err := s.Close(); err != nil {
-		return err
-	}
-	_, err := file.Replay(s, sim.Config{})
-	return err
 }
 
 // streamTrace replays file and passes every event and debug print to show.
