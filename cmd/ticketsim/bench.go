@@ -7,6 +7,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/tool/bench"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
 )
@@ -83,7 +84,7 @@ func printBrokenRules(t *tool, rows []bench.Row) {
 // benchError attaches the appropriate exit status to an error from [bench.Run].
 func benchError(err error) error {
 	if errors.Is(err, session.ErrWorker) {
-		return exitWith(statusInternal, "%v", err)
+		return exitWith(exit.Internal, "%v", err)
 	}
 	failed, ok := errors.AsType[*bench.RunError](err)
 	if !ok {

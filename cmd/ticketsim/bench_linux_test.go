@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/client"
+	"ticketing/sim/tool/exit"
 )
 
 const benchRun = "ticketsim run 3 --scenario swarm --nodes 3 --clients 2 --callers 8 --keys 8 --ops $N"
@@ -27,7 +28,7 @@ var interfaces = []struct {
 	name           string
 	small          int
 	setUp, command string
-	status         status
+	status         exit.Status
 }{
 	{name: "run", small: 3000, command: benchRun},
 	{name: "run--record", small: 3000, command: "rm -f $OUT; " + benchRun + " --record $OUT"},
@@ -40,7 +41,7 @@ var interfaces = []struct {
 	{name: "guest", small: 30, setUp: benchRun + " --client full", command: benchRun + " --client full"},
 	{name: "sweep", small: 1000, command: "ticketsim sweep --seeds 0..$N"},
 	{
-		name: "failing-sweep", small: 1000, status: statusViolation,
+		name: "failing-sweep", small: 1000, status: exit.Violation,
 		command: "SHRINK_STEPS=3000000 ticketbad sweep --seeds 0..$N",
 	},
 	{name: "simtest", small: 200, command: "simtest.test -test.short=$((N == 200))"},
@@ -50,7 +51,7 @@ var interfaces = []struct {
 		setUp: "for i in $(seq $N); do ticketsim sweep --seeds ${i}00..${i}99 --out $OUT$i; done",
 	},
 	{
-		name: "explore", small: 50_000, status: statusUnknown,
+		name: "explore", small: 50_000, status: exit.Unknown,
 		command: "ticketsim explore --scope late-grant --max-states $N",
 	},
 }
@@ -77,7 +78,7 @@ func BenchmarkInterfaces(b *testing.B) {
 			b.Run(fmt.Sprint(c.name, "/n=", n), func(b *testing.B) {
 				b.Setenv("OUT", filepath.Join(b.TempDir(), "out"))
 				b.Setenv("N", strconv.Itoa(n))
-				runShell(b, c.setUp, statusPassed)
+				runShell(b, c.setUp, exit.Passed)
 				measure(b, func() *os.ProcessState { return runShell(b, c.command, c.status) })
 			})
 		}
@@ -102,7 +103,7 @@ func measure(b *testing.B, run func() *os.ProcessState) {
 	b.ReportMetric(float64(peakKiB)*1024/1e6, "peak-MB")
 }
 
-func runShell(b *testing.B, command string, want status) *os.ProcessState {
+func runShell(b *testing.B, command string, want exit.Status) *os.ProcessState {
 	var stderr strings.Builder
 	cmd := exec.Command("sh", "-ec", command)
 	cmd.Stderr = &stderr

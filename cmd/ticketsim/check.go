@@ -16,6 +16,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/host"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/report"
 )
@@ -179,9 +180,9 @@ func historyError(name string, v *checker.Result) error {
 	case f == nil:
 		return nil
 	case v.Verdict == checker.Invalid: // The user supplied the history, so this is bad input rather than a client bug.
-		return exitWith(statusUsage, "%s: %s", name, f.Notes[0])
+		return exitWith(exit.Usage, "%s: %s", name, f.Notes[0])
 	case v.Verdict == checker.Violation:
-		return exitWith(statusViolation, "%s: violation of %s", name, f.Property)
+		return exitWith(exit.Violation, "%s: violation of %s", name, f.Property)
 	}
 	return verdictError(sim.VerdictOf(f), name+": "+f.Notes[0])
 }

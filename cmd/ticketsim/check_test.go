@@ -14,22 +14,23 @@ import (
 	"ticketing/checker"
 	"ticketing/model"
 	"ticketing/model/history"
+	"ticketing/sim/tool/exit"
 )
 
 func TestCheckFiles(t *testing.T) {
 	page := filepath.Join(t.TempDir(), "page.html")
 	for _, c := range []struct {
 		args   string
-		status status
+		status exit.Status
 		want   string
 	}{
-		{"line-number.txt", statusUsage, "line 103: "},
-		{"many-releases-22.txt", statusPassed, "22 operations"},
-		{"many-releases-36.txt", statusPassed, "36 operations"},
-		{"maximum-drift.txt", statusViolation, "token-order"},
-		{"tainted.txt", statusUnknown, "every token is tainted"},
-		{"timeout.txt", statusPassed, "pass"},
-		{"timeout.txt --check-timeouts", statusViolation, "timed-out-while-free"},
+		{"line-number.txt", exit.Usage, "line 103: "},
+		{"many-releases-22.txt", exit.Passed, "22 operations"},
+		{"many-releases-36.txt", exit.Passed, "36 operations"},
+		{"maximum-drift.txt", exit.Violation, "token-order"},
+		{"tainted.txt", exit.Unknown, "every token is tainted"},
+		{"timeout.txt", exit.Passed, "pass"},
+		{"timeout.txt --check-timeouts", exit.Violation, "timed-out-while-free"},
 	} {
 		t.Run(c.args, func(t *testing.T) {
 			args := strings.Fields("testdata/histories/" + c.args)

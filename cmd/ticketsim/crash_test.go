@@ -23,6 +23,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/tool/exit"
 )
 
 var crashKind = os.Getenv("CRASH")
@@ -228,7 +229,7 @@ func TestKilledWorkerBlamesNoSeed(t *testing.T) {
 
 	direct := testTool(&want, io.Discard)
 	direct.core = core.New(demuxtest.New(demux.Core.Step))
-	require.Equal(t, statusPassed, direct.run(shortSweep))
+	require.Equal(t, exit.Passed, direct.run(shortSweep))
 	require.JSONEq(t, want.String(), got.String())
 }
 

@@ -18,6 +18,7 @@ import (
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/explore"
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/replay"
@@ -213,7 +214,7 @@ func (c *exploreCmd) search(t *tool, s *session.Session, scope sim.Spec) (*explo
 		return nil, fmt.Errorf("%s: %w", scope.Scenario, err)
 	}
 	if err != nil {
-		return nil, exitWith(statusInternal, "%s: %v", scope.Scenario, err)
+		return nil, exitWith(exit.Internal, "%s: %v", scope.Scenario, err)
 	}
 	return &exploration{
 		Scope:      scope.Scenario,
@@ -239,7 +240,7 @@ func (c *exploreCmd) conclude(t *tool, s *session.Session, x *exploration) error
 	case x.Complete:
 		return nil
 	case v == nil:
-		return exitWith(statusUnknown, "%s: %s", x.Scope, x.whyUnknown())
+		return exitWith(exit.Unknown, "%s: %s", x.Scope, x.whyUnknown())
 	}
 
 	run, err := v.Replay(s, x.spec)
@@ -260,7 +261,7 @@ func (c *exploreCmd) conclude(t *tool, s *session.Session, x *exploration) error
 		v.Notes = slices.Insert(v.Notes, 0,
 			"this path passes when replayed in isolation; check for memory that the cores leak or share")
 	} else if err != nil {
-		failure = exitWith(statusInternal, "%s: %v", x.Scope, err)
+		failure = exitWith(exit.Internal, "%s: %v", x.Scope, err)
 	}
 	x.Command = c.command(x.Scope)
 	for _, note := range v.Notes {

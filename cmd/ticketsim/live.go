@@ -21,6 +21,7 @@ import (
 	"ticketing/model"
 	"ticketing/model/history"
 	"ticketing/model/trace"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/output"
 )
 
@@ -102,11 +103,11 @@ func (c *liveCmd) record(t *tool, o client.Options) (*live.Result, error) {
 
 	switch {
 	case errors.Is(err, live.ErrStuck):
-		return r, exitWith(statusViolation, "live: %v", err)
+		return r, exitWith(exit.Violation, "live: %v", err)
 	case errors.Is(err, live.ErrUnreachable):
-		return r, exitWith(statusUnknown, "%v", err)
+		return r, exitWith(exit.Unknown, "%v", err)
 	case errors.Is(err, live.ErrSecret):
-		return r, exitWith(statusUnknown, "%v: check --secret-file or TICKETSIM_SECRET", err)
+		return r, exitWith(exit.Unknown, "%v: check --secret-file or TICKETSIM_SECRET", err)
 	}
 	return r, err
 }
@@ -181,7 +182,7 @@ func (c *liveCmd) check(t *tool, r *live.Result, runErr error) error {
 	v := fileResult{File: c.Out, Result: checkHistory(checker.New(), h)}
 	p.end()
 	if v.Verdict == checker.Invalid {
-		err := exitWith(statusInternal, "live: the recorded history is malformed: %s", v.Evidence[0])
+		err := exitWith(exit.Internal, "live: the recorded history is malformed: %s", v.Evidence[0])
 		return errors.Join(err, runErr)
 	}
 
@@ -190,12 +191,12 @@ func (c *liveCmd) check(t *tool, r *live.Result, runErr error) error {
 		err = fmt.Errorf("%w; the last acquire: %v", err, r.AcquireErr)
 	}
 	if r.Outage != nil {
-		runErr = errors.Join(runErr, exitWith(statusUnknown, "live: %s", describeOutage(r.Outage)))
+		runErr = errors.Join(runErr, exitWith(exit.Unknown, "live: %s", describeOutage(r.Outage)))
 	}
-	if s, why := statusOf(runErr); s != statusPassed {
+	if s, why := statusOf(runErr); s != exit.Passed {
 		v.Evidence = append(v.Evidence, strings.TrimPrefix(why, "live: "))
 		ofHistory := v.Verdict
-		if s == statusViolation {
+		if s == exit.Violation {
 			v.Verdict = checker.Violation
 		} else if v.Verdict == checker.Pass {
 			v.Verdict = checker.Unknown

@@ -20,10 +20,11 @@ import (
 	"ticketing/cmd/internal/live"
 	"ticketing/model"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/tool/exit"
 )
 
 // runLive runs callers against a server. It returns the status and what was printed.
-func runLive(server *clienttest.Server, args ...string) (status, string) {
+func runLive(server *clienttest.Server, args ...string) (exit.Status, string) {
 	var output bytes.Buffer
 	args = append([]string{"live", "--addr", strings.Join(server.Addrs, ",")}, args...)
 	for flag, value := range map[string]string{"--for": "10m", "--ops": "200"} {
@@ -47,21 +48,21 @@ func TestLive(t *testing.T) {
 	for _, c := range []struct {
 		server *clienttest.Server
 		args   string
-		status status
+		status exit.Status
 		want   string
 	}{
-		{correct, "--check-timeouts --out " + file, statusPassed, file + ": pass"},
-		{correct, "--out " + file, statusUsage, "--out: "},
-		{correct, "--proxy --seed 7 --json", statusPassed, `"verdict":"pass"`},
-		{double, "--ops 500", statusViolation, "live: violation; "},
-		{early, "--ops 500", statusViolation, "live: violation; "},
+		{correct, "--check-timeouts --out " + file, exit.Passed, file + ": pass"},
+		{correct, "--out " + file, exit.Usage, "--out: "},
+		{correct, "--proxy --seed 7 --json", exit.Passed, `"verdict":"pass"`},
+		{double, "--ops 500", exit.Violation, "live: violation; "},
+		{early, "--ops 500", exit.Violation, "live: violation; "},
 	} {
 		s, output := runLive(c.server, strings.Fields(c.args)...)
 		require.Equal(t, c.status, s, "%s: %s", c.args, output)
 		require.Contains(t, output, c.want)
 	}
 	var output bytes.Buffer
-	require.Equal(t, statusPassed, testTool(&output, &output).run([]string{"check", file}), output.String())
+	require.Equal(t, exit.Passed, testTool(&output, &output).run([]string{"check", file}), output.String())
 	saved, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.Contains(t, string(saved), " timeouts checked\n")
@@ -72,12 +73,12 @@ func TestLiveWithoutService(t *testing.T) {
 	server := clienttest.New(clienttest.Options{TCP: true})
 	t.Setenv("TICKETSIM_SECRET", "another-one")
 	s, output := runLive(server, "--callers", "40")
-	require.Equal(t, statusUnknown, s, output)
+	require.Equal(t, exit.Unknown, s, output)
 	require.Regexp(t, `^ticketsim: the service rejects the secret.*\n$`, output)
 	require.NotContains(t, output, "another-one")
 	server.Close()
 	s, output = runLive(server, "--for", "100ms")
-	require.Equal(t, statusUnknown, s, output)
+	require.Equal(t, exit.Unknown, s, output)
 	require.Regexp(t, `^ticketsim: cannot reach the service at .*refused.*\n$`, output)
 }
 
@@ -94,9 +95,9 @@ func TestLiveOverTLS(t *testing.T) {
 	server := clienttest.New(clienttest.Options{Listeners: []net.Listener{l}, Secret: "secret"})
 	defer server.Close()
 	s, output := runLive(server, "--ca", ca, "--ops", "50")
-	require.Equal(t, statusPassed, s, output)
+	require.Equal(t, exit.Passed, s, output)
 	s, output = runLive(server, "--tls") // a short --for would also shorten the time for the handshake
-	require.Equal(t, statusUnknown, s, output)
+	require.Equal(t, exit.Unknown, s, output)
 	require.Contains(t, output, "certificate")
 }
 
@@ -111,7 +112,7 @@ func TestLiveWrongArguments(t *testing.T) {
 	} {
 		var output bytes.Buffer
 		line := append([]string{"live"}, strings.Fields(args)...)
-		require.Equal(t, statusUsage, testTool(&output, &output).run(line), args)
+		require.Equal(t, exit.Usage, testTool(&output, &output).run(line), args)
 	}
 }
 
@@ -128,12 +129,12 @@ func TestLiveVerdictAfterOutage(t *testing.T) {
 	for _, c := range []struct {
 		cmd    liveCmd
 		ops    []model.Op
-		status status
+		status exit.Status
 		want   string
 	}{
-		{liveCmd{Out: "h"}, []model.Op{grant(1)}, statusUnknown, "live: unknown; "},
-		{liveCmd{Out: "h", JSON: true}, []model.Op{grant(1)}, statusUnknown, `{"file":"h","verdict":"unknown"`},
-		{liveCmd{Out: "h"}, []model.Op{grant(1), grant(2)}, statusViolation, "h: violation; "},
+		{liveCmd{Out: "h"}, []model.Op{grant(1)}, exit.Unknown, "live: unknown; "},
+		{liveCmd{Out: "h", JSON: true}, []model.Op{grant(1)}, exit.Unknown, `{"file":"h","verdict":"unknown"`},
+		{liveCmd{Out: "h"}, []model.Op{grant(1), grant(2)}, exit.Violation, "h: violation; "},
 	} {
 		var output bytes.Buffer
 		tool := testTool(&output, &output)
@@ -173,7 +174,7 @@ func TestLiveServiceDies(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "history")
 	s, output := runLive(server, "--callers", "1", "--ops", "2", "--proxy", "--out", file)
-	require.Equal(t, statusUnknown, s, output)
+	require.Equal(t, exit.Unknown, s, output)
 	require.Contains(t, output, "the service stopped answering")
 
 	saved, err := os.ReadFile(file)
@@ -201,7 +202,7 @@ func TestLiveRemovedHistory(t *testing.T) {
 	defer server.Close()
 
 	s, output := runLive(server, "--callers", "1", "--ops", "2", "--out", file)
-	require.Equal(t, statusPassed, s, output)
+	require.Equal(t, exit.Passed, s, output)
 	saved, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.Contains(t, string(saved), "granted")

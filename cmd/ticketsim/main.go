@@ -36,6 +36,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
 )
@@ -133,7 +134,7 @@ func invocation() string {
 }
 
 // run executes a command line and returns its exit status. It prints the reason for a nonzero status to stderr.
-func (t *tool) run(args []string) status {
+func (t *tool) run(args []string) exit.Status {
 	err := t.command(args)
 	if flushErr := t.out.Flush(); flushErr != nil {
 		err = errors.Join(err, fmt.Errorf("cannot write the results: %w", flushErr))

@@ -15,6 +15,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/tool/exit"
 )
 
 // testTool returns a tool with the given output streams.
@@ -40,7 +41,7 @@ func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("disk full") }
 // A run whose results cannot be written must not exit with status 0.
 func TestLostResults(t *testing.T) {
 	var stderr strings.Builder
-	require.Equal(t, statusUsage, testTool(fullDisk{}, &stderr).run([]string{"run", "1", "--scenario=first-call"}))
+	require.Equal(t, exit.Usage, testTool(fullDisk{}, &stderr).run([]string{"run", "1", "--scenario=first-call"}))
 	require.Equal(t, "ticketsim: cannot write the results: disk full\n", stderr.String())
 }
 

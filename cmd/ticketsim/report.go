@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
 )
@@ -100,18 +101,18 @@ func checkReport(r *report.Report, empty []string) (err error) {
 		err = errors.Join(err, stepError(step))
 	}
 	for _, dir := range empty {
-		err = errors.Join(err, exitWith(statusUnknown, "%s contains no results from sweep --out", dir))
+		err = errors.Join(err, exitWith(exit.Unknown, "%s contains no results from sweep --out", dir))
 	}
 	if r.Night != "" && len(r.Totals)+len(r.Steps) == 0 {
-		err = errors.Join(err, exitWith(statusUnknown, "no results for nightly run %s among the latest of each directory", r.Night))
+		err = errors.Join(err, exitWith(exit.Unknown, "no results for nightly run %s among the latest of each directory", r.Night))
 	}
 	for _, w := range r.Waiting {
-		err = errors.Join(err, exitWith(statusUnknown,
+		err = errors.Join(err, exitWith(exit.Unknown,
 			"%s is from another night, and no sweep has seen %s pass: sweep into that directory again, or remove it "+
 				"once none of its files fails: %s", w.Dir, report.List(w.Files, 1), w.Command))
 	}
 	if r.Mixed {
-		err = errors.Join(err, exitWith(statusUnknown,
+		err = errors.Join(err, exitWith(exit.Unknown,
 			"the results belong to different nights: choose one with --night, or save any replay files that you need "+
 				"and remove the older %s",
 			strings.Join(r.OtherNights, " ")))
@@ -131,7 +132,7 @@ func checkTotal(total *report.Total) (err error) {
 		}
 	}
 	if total.Missing != nil {
-		err = errors.Join(err, exitWith(statusUnknown, "%s: no results for shard %s with the same flags",
+		err = errors.Join(err, exitWith(exit.Unknown, "%s: no results for shard %s with the same flags",
 			total.Name, report.List(total.Missing, missingShardsMax)))
 	}
 	return err
@@ -146,15 +147,15 @@ func (c *reportCmd) named() clientFlags { return clientFlags{Client: c.Client, D
 
 // stepError converts the outcome of a CI step to an error with an exit status. It returns nil if the step passed.
 func stepError(step report.Step) error {
-	switch s := status(step.Status); s {
-	case statusPassed:
+	switch s := exit.Status(step.Status); s {
+	case exit.Passed:
 		return nil
-	case statusViolation, statusUsage:
+	case exit.Violation, exit.Usage:
 		return exitWith(s, "%v", step)
-	case report.Unfinished, report.Skipped, statusUnknown, statusInterrupt, statusKilled, statusTerminated:
-		return exitWith(statusUnknown, "%v", step)
+	case report.Unfinished, report.Skipped, exit.Unknown, exit.Interrupt, exit.Killed, exit.Terminated:
+		return exitWith(exit.Unknown, "%v", step)
 	}
-	return exitWith(statusInternal, "%v", step)
+	return exitWith(exit.Internal, "%v", step)
 }
 
 // foundResults lists what findResults found.

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/sweep"
 )
@@ -26,7 +27,7 @@ const slowCore = "TEST_SLOW_CORE"
 // with the paths of those files reduced to base names, and without the commands that name them.
 func readReport(t *testing.T, dirs ...string) (total sweep.Total) {
 	var stdout, stderr bytes.Buffer
-	require.Equal(t, statusViolation, testTool(&stdout, &stderr).run(append([]string{"report", "--json"}, dirs...)))
+	require.Equal(t, exit.Violation, testTool(&stdout, &stderr).run(append([]string{"report", "--json"}, dirs...)))
 	require.NoError(t, json.Unmarshal(stdout.Bytes(), &total), stderr.String())
 
 	for i := range total.Findings {

@@ -12,6 +12,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/client/demux/demuxtest"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/tool/exit"
 )
 
 // wrongToken reports every grant with the wrong token, which fails any run of the scenario calm.
@@ -34,7 +35,7 @@ func TestPageShrinksOnlyWithTheText(t *testing.T) {
 		}))
 		tool.core.Cost = 1000 // for little shrinking
 		args := append([]string{"run", "1", "--scenario=calm", "--ops=2", "--clients=1", "--callers=1"}, flags...)
-		require.Equal(t, statusViolation, tool.run(args))
+		require.Equal(t, exit.Violation, tool.run(args))
 		return n
 	}
 
@@ -47,7 +48,7 @@ func TestPageShrinksOnlyWithTheText(t *testing.T) {
 // A client may differ only once in many runs, as one does that ranges over a small map. Only --repeat is sure to show
 // that, and a plain run does not pay for it.
 func TestOnlyRepeatRunsASeedManyTimes(t *testing.T) {
-	run := func(flags ...string) (s status, runs int) {
+	run := func(flags ...string) (s exit.Status, runs int) {
 		tool := testTool(io.Discard, io.Discard)
 		tool.core = core.New(func(o demux.Options) (demux.Core, error) {
 			runs++ // Each repetition has a new client.
@@ -61,14 +62,14 @@ func TestOnlyRepeatRunsASeedManyTimes(t *testing.T) {
 	}
 
 	s, runs := run()
-	require.Equal(t, statusPassed, s)
+	require.Equal(t, exit.Passed, s)
 	require.LessOrEqual(t, runs, 2)
 	s, _ = run("--repeat")
-	require.Equal(t, statusViolation, s)
+	require.Equal(t, exit.Violation, s)
 }
 
 // runWithFaultyRuns runs the tool with a client that is faulty in the chosen simulations, which count from 1.
-func runWithFaultyRuns(isFaulty func(run int) bool, args ...string) (s status, output string, runs int) {
+func runWithFaultyRuns(isFaulty func(run int) bool, args ...string) (s exit.Status, output string, runs int) {
 	var out strings.Builder
 	tool := testTool(&out, io.Discard)
 	tool.core = core.New(func(o demux.Options) (demux.Core, error) {
@@ -87,14 +88,14 @@ func TestReplayFileFailsIfEitherRunFails(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "a.replay")
 		never := func(int) bool { return false }
 		s, _, _ := runWithFaultyRuns(never, "run", "1", "--scenario=calm", "--clients=1", ops, "--record", file)
-		require.Equal(t, statusPassed, s)
+		require.Equal(t, exit.Passed, s)
 		s, _, runs := runWithFaultyRuns(never, "run", file)
-		require.Equal(t, statusPassed, s)
+		require.Equal(t, exit.Passed, s)
 		require.Equal(t, 2, runs)
 
 		for _, odd := range []int{1, 2} {
 			s, _, _ = runWithFaultyRuns(func(run int) bool { return run == odd }, "run", file)
-			require.Equal(t, statusViolation, s, "only run %d fails; %s", odd, ops)
+			require.Equal(t, exit.Violation, s, "only run %d fails; %s", odd, ops)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
 )
@@ -28,7 +29,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 		return err
 	}
 	if len(files) == 0 {
-		return exitWith(statusUnknown, "%s contains no *.replay files", c.Target)
+		return exitWith(exit.Unknown, "%s contains no *.replay files", c.Target)
 	}
 
 	var failed, stopped error

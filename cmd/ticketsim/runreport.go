@@ -11,6 +11,7 @@ import (
 	"ticketing/model"
 	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
@@ -92,14 +93,14 @@ func bisectError(r *outcome, err error) error {
 	s, reason := statusOf(err)
 	violatesSameProperty := func(other replay.Recording) bool { return other.Result.Property == r.loaded.Property }
 	switch {
-	case s == statusPassed && slices.ContainsFunc(r.Others, violatesSameProperty):
-		return exitWith(statusSkip, "fuzzed runs violate %s, but none fails with %s", r.loaded.Property, r.loaded.ID())
-	case s == statusPassed && r.State == session.NotReproduced && r.loaded.Seeded:
-		return exitWith(statusSkip, "%s", r.Why)
-	case s == statusPassed, s == statusInterrupt, s == statusTerminated, r.State == session.StillFails:
+	case s == exit.Passed && slices.ContainsFunc(r.Others, violatesSameProperty):
+		return exitWith(exit.Skip, "fuzzed runs violate %s, but none fails with %s", r.loaded.Property, r.loaded.ID())
+	case s == exit.Passed && r.State == session.NotReproduced && r.loaded.Seeded:
+		return exitWith(exit.Skip, "%s", r.Why)
+	case s == exit.Passed, s == exit.Interrupt, s == exit.Terminated, r.State == session.StillFails:
 		return err
 	}
-	return exitWith(statusSkip, "%s", reason)
+	return exitWith(exit.Skip, "%s", reason)
 }
 
 // record saves the run as a replay file, which must be new unless replace is set. It returns the command that now

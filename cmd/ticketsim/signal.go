@@ -11,6 +11,7 @@ import (
 
 	"ticketing/cmd/internal/signals"
 	"ticketing/sim/adapter/host"
+	"ticketing/sim/tool/exit"
 )
 
 // Shutdown timeouts, measured from the first signal. They are variables so that tests can override them.
@@ -30,9 +31,9 @@ func untilSignal() context.Context {
 	signal.Notify(received, signals.Shutdown()...)
 
 	go func() {
-		s := statusTerminated
+		s := exit.Terminated
 		if <-received == syscall.SIGINT {
-			s = statusInterrupt
+			s = exit.Interrupt
 		}
 		cancel(exitWith(s, "interrupted"))
 		time.AfterFunc(secondSignalAfter, func() { signal.Stop(received) })

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/replay"
 )
 
@@ -57,25 +58,25 @@ func start(t *testing.T, command, want string) (s runningSweep) {
 }
 
 // finish sends signals to the process group, and returns the exit status and the rest of the output.
-func (s runningSweep) finish(t *testing.T, signals ...syscall.Signal) (_ status, stdout, stderr string) {
+func (s runningSweep) finish(t *testing.T, signals ...syscall.Signal) (_ exit.Status, stdout, stderr string) {
 	for _, sig := range signals {
 		require.NoError(t, syscall.Kill(-s.Process.Pid, sig))
 	}
 	out, _ := io.ReadAll(s.stdout) // The test may have closed the pipe.
 	errOut, _ := io.ReadAll(s.stderr)
 	_ = s.Wait()
-	return status(s.ProcessState.ExitCode()), string(out), string(errOut)
+	return exit.Status(s.ProcessState.ExitCode()), string(out), string(errOut)
 }
 
 // The exit status shows which signal stopped the sweep.
 func TestIgnoredSignalStaysIgnored(t *testing.T) {
 	for setup, c := range map[string]struct {
 		signals []syscall.Signal
-		want    status
+		want    exit.Status
 	}{
-		"true":        {[]syscall.Signal{syscall.SIGHUP}, statusTerminated},
-		"trap '' HUP": {[]syscall.Signal{syscall.SIGHUP, syscall.SIGINT}, statusInterrupt},
-		"trap '' INT": {[]syscall.Signal{syscall.SIGINT, syscall.SIGTERM}, statusTerminated},
+		"true":        {[]syscall.Signal{syscall.SIGHUP}, exit.Terminated},
+		"trap '' HUP": {[]syscall.Signal{syscall.SIGHUP, syscall.SIGINT}, exit.Interrupt},
+		"trap '' INT": {[]syscall.Signal{syscall.SIGINT, syscall.SIGTERM}, exit.Terminated},
 	} {
 		got, _, stderr := startSweep(t, setup+"; exec ticketsim sweep", "seeds").finish(t, c.signals...)
 		require.Equal(t, c.want, got, "%s: %s", setup, stderr)
@@ -85,7 +86,7 @@ func TestIgnoredSignalStaysIgnored(t *testing.T) {
 func TestInterruptedSweepAbandonsItsRuns(t *testing.T) {
 	s := startSweep(t, "CRASH=sleep STEP_CPU=1h exec ticketcrash sweep", "seeds")
 	got, stdout, stderr := s.finish(t, syscall.SIGTERM)
-	require.Equal(t, statusTerminated, got, stderr)
+	require.Equal(t, exit.Terminated, got, stderr)
 	require.Regexp(t, "^0 seeds of calm.*: nothing ran", stdout)
 	require.Contains(t, stderr, "ticketsim: interrupted; nothing ran\n")
 }
@@ -95,7 +96,7 @@ func TestFailureInAWorkerOutlivesItsBatch(t *testing.T) {
 	for _, how := range []string{"panic", "exit"} {
 		s := startSweep(t, "CRASH="+how+"-then-stall STEP_CPU=1h exec ticketcrash sweep --out out", "starting")
 		got, stdout, stderr := s.finish(t)
-		require.Equal(t, statusViolation, got, stderr)
+		require.Equal(t, exit.Violation, got, stderr)
 		require.Regexp(t, `\nticketcrash run out/\S+\.replay\n$`, stdout)
 		require.Regexp(t, `violated a property; interrupted\n$`, stderr)
 	}
@@ -106,7 +107,7 @@ func TestCrashWithoutASeedOutlivesAStop(t *testing.T) {
 	const sweep = "ticketcrash sweep --scenario calm --ops 32 --jobs 1 --seeds 0..1000 --out out"
 	s := start(t, "export CRASH=exit-once-then-stall STEP_CPU=1h; "+sweep+"; exec "+sweep, "starting")
 	got, stdout, stderr := s.finish(t)
-	require.Equal(t, statusInternal, got, stderr)
+	require.Equal(t, exit.Internal, got, stderr)
 	require.Contains(t, stdout, "1,000 seeds of calm")
 	require.Contains(t, stderr, "before the sweep was stopped, and no seed has failed since")
 }
@@ -120,7 +121,7 @@ func TestInterruptedRunSaysWhatIsLeft(t *testing.T) {
 	} {
 		s := start(t, files+"CRASH=sleep STEP_CPU=1h exec ticketcrash run "+target, ": ")
 		got, _, stderr := s.finish(t, syscall.SIGINT)
-		require.Equal(t, statusInterrupt, got, stderr)
+		require.Equal(t, exit.Interrupt, got, stderr)
 		require.Regexp(t, want, stderr)
 	}
 }
@@ -133,14 +134,14 @@ func TestLogOfKilledSweepReproducesFinding(t *testing.T) {
 	again := exec.Command("sh", "-c", command)
 	again.Env = s.Env
 	out, _ := again.CombinedOutput()
-	require.EqualValues(t, statusViolation, again.ProcessState.ExitCode(), "%s", out)
+	require.EqualValues(t, exit.Violation, again.ProcessState.ExitCode(), "%s", out)
 	property, _, _ := strings.Cut(strings.Fields(finding)[1], ":")
 	require.Contains(t, string(out), "violation of "+property)
 }
 
 func TestInterruptedSweepDoesNotShrink(t *testing.T) {
 	got, stdout, _ := startSweep(t, "exec ticketbad sweep --quiet", "found ").finish(t, syscall.SIGINT)
-	require.Equal(t, statusViolation, got)
+	require.Equal(t, exit.Violation, got)
 	require.Contains(t, stdout, "\nFAIL: ")
 	require.NotContains(t, stdout, "--shrink")
 }
@@ -171,17 +172,17 @@ func TestInterruptedPipelineKeepsFindings(t *testing.T) {
 	s := startSweep(t, "exec ticketbad sweep --quiet", "found ")
 	require.NoError(t, s.stdout.Close())
 	got, _, stderr := s.finish(t, syscall.SIGINT)
-	require.Equal(t, statusViolation, got, stderr)
+	require.Equal(t, exit.Violation, got, stderr)
 	require.Contains(t, stderr, "\nviolation of ")
 }
 
 func TestRemovedOutputDirectory(t *testing.T) {
 	for _, c := range []struct {
 		program, line, stdout string
-		want                  status
+		want                  exit.Status
 	}{
-		{"ticketsim", "seeds", "none failed, but see the error below", statusUsage},
-		{"ticketbad", "found ", `ticketbad run \d+ `, statusViolation},
+		{"ticketsim", "seeds", "none failed, but see the error below", exit.Usage},
+		{"ticketbad", "found ", `ticketbad run \d+ `, exit.Violation},
 	} {
 		s := startSweep(t, "exec "+c.program+" sweep --out out", c.line)
 		require.NoError(t, os.Rename(filepath.Join(s.Dir, "out"), filepath.Join(s.Dir, "gone")))

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ticketing/sim/tool/exit"
 )
 
 func TestMostSevereStatusWins(t *testing.T) {
-	order := []status{1, 4, 2, 130, 143, 3}
+	order := []exit.Status{1, 4, 2, 130, 143, 3}
 	for i, a := range order {
 		for _, b := range order[i:] {
 			first, second := exitWith(a, "reason %d", a), exitWith(b, "reason %d again", b)
@@ -18,9 +20,9 @@ func TestMostSevereStatusWins(t *testing.T) {
 		}
 	}
 	got, line := statusOf(nil)
-	require.Equal(t, statusPassed, got)
+	require.Equal(t, exit.Passed, got)
 	require.Empty(t, line)
 	got, line = statusOf(errors.New("two\nlines"))
-	require.Equal(t, statusUsage, got)
+	require.Equal(t, exit.Usage, got)
 	require.Equal(t, "two; lines", line)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model/history"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/sweep"
 )
@@ -26,19 +27,19 @@ func TestStoredFilesKeepTheirVerdicts(t *testing.T) {
 	require.NoError(t, os.CopyFS(dir, os.DirFS(stored)))
 	for _, c := range []struct {
 		command string
-		want    status
+		want    exit.Status
 		prints  string
 	}{
-		{"ticketsim check passing.history", statusPassed, "pass; 51 operations, 14 grants"},
-		{"ticketsim check violation.history", statusViolation, "violation of not-found-while-held"},
-		{"ticketsim run passing.replay", statusPassed, "passing.replay: passed"},
-		{"ticketsim run failed", statusPassed, "1 no longer reproduce"},
-		{"ticketbad run failed", statusViolation, "1 still fail"},
-		{"ticketsim report passed", statusPassed, "1 seed of first-call: passed"},
-		{"ticketsim report failed", statusViolation, "8 seeds of calm, ops 16: 2 failed"},
-		{"ticketsim report unfinished", statusUnknown, "the sweep did not finish"},
-		{"ticketbad sweep --seeds 0..1 --scenario first-call --out failed", statusViolation, ".replay fails"},
-		{"ticketbad sweep --seeds 0..1 --scenario first-call --out failed --known known.txt", statusPassed, "as known"},
+		{"ticketsim check passing.history", exit.Passed, "pass; 51 operations, 14 grants"},
+		{"ticketsim check violation.history", exit.Violation, "violation of not-found-while-held"},
+		{"ticketsim run passing.replay", exit.Passed, "passing.replay: passed"},
+		{"ticketsim run failed", exit.Passed, "1 no longer reproduce"},
+		{"ticketbad run failed", exit.Violation, "1 still fail"},
+		{"ticketsim report passed", exit.Passed, "1 seed of first-call: passed"},
+		{"ticketsim report failed", exit.Violation, "8 seeds of calm, ops 16: 2 failed"},
+		{"ticketsim report unfinished", exit.Unknown, "the sweep did not finish"},
+		{"ticketbad sweep --seeds 0..1 --scenario first-call --out failed", exit.Violation, ".replay fails"},
+		{"ticketbad sweep --seeds 0..1 --scenario first-call --out failed --known known.txt", exit.Passed, "as known"},
 	} {
 		words := strings.Fields(c.command)
 		run := exec.Command(words[0], words[1:]...)
@@ -53,7 +54,7 @@ func TestStoredFilesKeepTheirVerdicts(t *testing.T) {
 func TestStoredUnconfirmedFailure(t *testing.T) {
 	const dir = "testdata/stored/c5ba3ea0/interrupted"
 	var stdout, stderr strings.Builder
-	require.Equal(t, statusViolation, testTool(&stdout, &stderr).run([]string{"report", dir, "--out", t.TempDir()}))
+	require.Equal(t, exit.Violation, testTool(&stdout, &stderr).run([]string{"report", dir, "--out", t.TempDir()}))
 	require.Regexp(t, `seed \d+, which is not counted, violated a property; .* the sweep did not finish`, stderr.String())
 
 	text, err := os.ReadFile(filepath.Join(dir, "sweeps/1.json"))
@@ -123,14 +124,14 @@ func leaves(path string, value any) (all []string) {
 func TestVerdictThatMakesNoSenseIsNoPass(t *testing.T) {
 	for _, c := range []struct {
 		dir, from, to string
-		want          status
+		want          exit.Status
 	}{
-		{"passed", `"status": 0`, ``, statusUsage},
-		{"passed", `"status": 0`, `"status": null`, statusUsage},
-		{"passed", `"status": 0`, `"status": 256`, statusUsage},
-		{"passed", `"status": 0`, `"status": "passed"`, statusUsage},
-		{"passed", `"seeds": 1,`, `"seeds": 9,`, statusUsage},
-		{"failed", `"status": 1`, `"status": 0`, statusViolation},
+		{"passed", `"status": 0`, ``, exit.Usage},
+		{"passed", `"status": 0`, `"status": null`, exit.Usage},
+		{"passed", `"status": 0`, `"status": 256`, exit.Usage},
+		{"passed", `"status": 0`, `"status": "passed"`, exit.Usage},
+		{"passed", `"seeds": 1,`, `"seeds": 9,`, exit.Usage},
+		{"failed", `"status": 1`, `"status": 0`, exit.Violation},
 	} {
 		dir := t.TempDir()
 		require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join(stored, c.dir))))

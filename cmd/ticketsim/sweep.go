@@ -13,6 +13,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/adapter/host"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
@@ -70,7 +71,7 @@ func (c *sweepCmd) Run(t *tool) error {
 		},
 		Judge: func(r *sweep.Result) sweep.Verdict {
 			s, reasons := explainStatus(c.reasons(r))
-			return sweep.Verdict{Status: int(s), Reason: strings.Join(reasons, "\n")}
+			return sweep.Verdict{Status: s, Reason: strings.Join(reasons, "\n")}
 		},
 	}
 	if os.Getenv("GOGC") == "" {
@@ -224,17 +225,17 @@ func (c *sweepCmd) reasons(r *sweep.Result) error {
 	stopped := r.Stopped
 	switch {
 	case errors.Is(stopped, sweep.ErrFindingsMax):
-		stopped = exitWith(statusUnknown, "--max-findings %d ended the sweep early", c.MaxFindings)
+		stopped = exitWith(exit.Unknown, "--max-findings %d ended the sweep early", c.MaxFindings)
 	case errors.Is(stopped, sweep.ErrCrashesMax):
-		stopped = exitWith(statusUnknown, "%v", stopped)
+		stopped = exitWith(exit.Unknown, "%v", stopped)
 	case errors.Is(stopped, session.ErrWorker):
-		stopped = exitWith(statusInternal, "%v", stopped)
+		stopped = exitWith(exit.Internal, "%v", stopped)
 	case !errors.Is(stopped, session.ErrDriver):
 		stopped = outError(stopped)
 	}
 	err := errors.Join(stopped, checkSweep(r, c.namedChecks()...))
 	hasRun := r.NumFindings()+len(r.Unconfirmed) > 0 // a single run may show the error
-	if s, _ := statusOf(err); s == statusInternal && !hasRun {
+	if s, _ := statusOf(err); s == exit.Internal && !hasRun {
 		err = errors.Join(err, exitWith(s, "to repeat the sweep: %s", report.RepeatCommand(r)))
 	}
 	return err

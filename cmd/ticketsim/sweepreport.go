@@ -12,6 +12,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
@@ -51,12 +52,12 @@ func checkSweep(r *sweep.Result, named ...spec.Checks) error {
 func verdictOf(r *sweep.Result) (err error) {
 	switch {
 	case r.Verdict == nil:
-		return errors.Join(checkFailures(r), exitWith(statusUnknown, "the sweep did not finish"))
+		return errors.Join(checkFailures(r), exitWith(exit.Unknown, "the sweep did not finish"))
 	case r.Passed(): // A pass does not count if the rest of the file contradicts it.
 		return checkFailures(r)
 	}
 	for reason := range strings.SplitSeq(r.Verdict.Reason, "\n") {
-		err = errors.Join(err, exitWith(status(r.Verdict.Status), "%s", reason))
+		err = errors.Join(err, exitWith(r.Verdict.Status, "%s", reason))
 	}
 	return err
 }
@@ -72,7 +73,7 @@ func checkFailures(r *sweep.Result) (err error) {
 		err = errors.Join(err, verdictError(v, reason))
 	}
 	if ids := r.NewViolations(); len(ids) > 0 && r.Verdicts[sim.Violation] == 0 {
-		err = errors.Join(err, exitWith(statusViolation,
+		err = errors.Join(err, exitWith(exit.Violation,
 			"violations that are new or far more frequent than expected: %s", strings.Join(ids, ", ")))
 	}
 	for _, f := range r.Replayed {
@@ -92,11 +93,11 @@ func verdictError(v sim.Verdict, reason string) error {
 	case sim.Pass:
 		return nil
 	case sim.Violation:
-		return exitWith(statusViolation, "%s", reason)
+		return exitWith(exit.Violation, "%s", reason)
 	case sim.InternalError:
-		return exitWith(statusInternal, "%s", reason)
+		return exitWith(exit.Internal, "%s", reason)
 	}
-	return exitWith(statusUnknown, "%s", reason)
+	return exitWith(exit.Unknown, "%s", reason)
 }
 
 // verdict returns the result to show in the headline. It returns "passed" only if r.err is nil.
@@ -115,11 +116,11 @@ func (r *sweepReport) verdict() string {
 		return report.FormatNumber(r.Failed()) + " failed"
 	case len(r.NewViolations()) > 0: // known violations that exceed their limit
 		return "failed"
-	case status == statusInterrupt, status == statusTerminated:
+	case status == exit.Interrupt, status == exit.Terminated:
 		return "interrupted"
-	case status == statusUnknown:
+	case status == exit.Unknown:
 		return "none failed, but the result is incomplete"
-	case status != statusPassed: // caused by a replay file or a coverage probe, for example
+	case status != exit.Passed: // caused by a replay file or a coverage probe, for example
 		return "none failed, but see the error below"
 	case len(r.Violations) > 0:
 		return "only known violations"

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"ticketing/sim"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/session"
 )
 
@@ -57,16 +58,12 @@ type Flags struct {
 
 // A Verdict is the conclusion of a finished sweep.
 type Verdict struct {
-	Status int    `json:"status"`           // the exit status of ticketsim; 0 means that the sweep passed
-	Reason string `json:"reason,omitempty"` // why it did not pass, one line for each reason
+	Status exit.Status `json:"status"`
+	Reason string      `json:"reason,omitempty"` // why it did not pass, one line for each reason
 }
 
-// isConclusive reports whether v says something about the code. Status 2 means bad input, and status 3 that something
-// was left untested.
-func (v *Verdict) isConclusive() bool { return v.Status != 2 && v.Status != 3 }
-
-// statusMax is the highest exit status of a finished sweep.
-const statusMax = 4
+// isConclusive reports whether v says something about the code, rather than about the input or the host.
+func (v *Verdict) isConclusive() bool { return v.Status != exit.Usage && v.Status != exit.Unknown }
 
 // UnmarshalJSON parses a verdict. It rejects one without a known status, which would otherwise read as a pass.
 func (v *Verdict) UnmarshalJSON(text []byte) error {
@@ -75,8 +72,8 @@ func (v *Verdict) UnmarshalJSON(text []byte) error {
 	if err := json.Unmarshal(text, &parsed); err != nil {
 		return err
 	}
-	if parsed.Status < 0 || parsed.Status > statusMax {
-		return fmt.Errorf("the verdict has no status from 0 to %d", statusMax)
+	if parsed.Status < exit.Passed || parsed.Status > exit.Internal {
+		return fmt.Errorf("the verdict has no status from 0 to %d", exit.Internal)
 	}
 	*v = Verdict(parsed)
 	return nil
@@ -96,7 +93,7 @@ func (p *Plan) newResult() *Result {
 }
 
 // Passed reports whether the sweep has finished and passed.
-func (r *Result) Passed() bool { return r.Verdict != nil && r.Verdict.Status == 0 }
+func (r *Result) Passed() bool { return r.Verdict != nil && r.Verdict.Status == exit.Passed }
 
 // TimeLeft returns how much longer the sweep may start new seeds, or 0 if it has no time limit. Even if the time is up,
 // it allows a retry of the next batch, because an error in that batch may be why the sweep is unfinished.

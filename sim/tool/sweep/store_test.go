@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
+	"ticketing/sim/tool/exit"
 )
 
 func numbersIn(t *testing.T, dir string) []int {
@@ -74,7 +75,7 @@ func TestAnyDifferenceBeginsANewSweep(t *testing.T) {
 
 func TestVerdictOfANightStands(t *testing.T) {
 	for _, night := range []string{"", "mon"} {
-		for status := range statusMax + 1 {
+		for status := range exit.Internal + 1 {
 			plan := PlanOf(t.TempDir(), contended, Flags{Seeds: Range{To: 10}}, Inputs{Client: busy.built()})
 			plan.Night, plan.Judge = night, func(*Result) Verdict { return Verdict{Status: status} }
 			first, err := plan.Run(t.Context())
