@@ -4,6 +4,10 @@
 // spaces at the end of a line make no difference. Everything else reaches the format's parser unchanged, including
 // invalid UTF-8 and a tab at the end of a line, because replacing or trimming them could turn two keys into one. A line
 // may have up to 64 MiB.
+//
+// Invalid UTF-16 is the exception. The decoder of golang.org/x/text cannot report an unpaired surrogate, and replaces
+// it with U+FFFD, so two keys that differ only in such a surrogate become one. No key on the wire contains one, because
+// UTF-8 cannot encode it.
 package textfile
 
 import (
