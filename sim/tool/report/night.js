@@ -32,7 +32,7 @@ const stages = ['unsent', 'writing', 'sent', 'queued', 'granted', 'releasing'];
 
 const compact = n => n >= 1e6 ? (n / 1e6).toPrecision(3) + ' M' : n >= 1e4 ? Math.round(n / 1e3) + 'k' : grouped(n);
 const percent = (n, all) => Math.round(100 * n / all) + ' %';
-const proportion = (n, all) => n === 0 ? 'none' : n * 10 > all ? percent(n, all) : `one in ${grouped(all / n)}`;
+const proportion = (n, all) => n * 10 > all ? percent(n, all) : `one in ${grouped(all / n)}`;
 const bad = n => ({class: n > 0 ? 'bad' : ''});
 const bar = part => html('i.bar', part > 0 && html('b', {style: `width:max(1px, ${100 * part}%)`}));
 const title = (text, more) => html('h2', text, html('small', ' ' + more));
@@ -47,7 +47,7 @@ function drawSteps() {
   if (jobSteps.length === 0) return '';
   const outcome = s => ({'-1': 'did not finish', '-2': 'was skipped'})[s.status] ?? `failed with status ${s.status}`;
   const passed = jobSteps.filter(s => s.status === 0).map(s => s.name);
-  return html('section', title('Steps', `passed: ${passed.join(', ') || 'none'}`),
+  return html('section', title('Steps', passed.length > 0 ? `that passed: ${passed.join(', ')}` : 'that did not pass'),
     failedSteps.map(s => html('details', html('summary', html('b.bad', s.name), ' ', outcome(s)),
       html('pre', {style: 'white-space:pre-wrap'}, s.output ?? ''))));
 }
@@ -58,12 +58,14 @@ function drawHeadline() {
   const {failed, unknown, missing, reasons, total: {seeds: runs, steps, operations}} = night;
   const verdict = failedSteps.length > 0 ? `${count(failedSteps.length, 'step')} did not pass.` :
     reasons?.length > 0 ? 'Not passed.' : 'No failures.';
+  const hasPassed = !first && failedSteps.length === 0 && !reasons?.length;
   return html('header',
     html('p.where', html('span', 'ticketsim'), html('span', count(runs, 'run')),
       html('span', night.night)),
-    html('h1', first?.title ?? verdict),
-    html('p.rule', html('b', bad(failed), `${grouped(failed)} of ${grouped(runs)} runs`),
-      ` fail: ${proportion(failed, runs)}. `, unknown > 0 && `The result of ${count(unknown, 'run')} is unknown. `,
+    html('h1', {class: hasPassed ? 'passed' : 'failed'}, first?.title ?? verdict),
+    html('p.rule', html('b', bad(failed), `${failed > 0 ? grouped(failed) : 'None'} of ${count(runs, 'run')}`),
+      failed > 0 ? ` failed (${proportion(failed, runs)}). ` : ' failed. ',
+      unknown > 0 && `The result of ${count(unknown, 'run')} is unknown. `,
       `${compact(steps)} steps, ${compact(operations)} operations.`,
       missing?.length > 0 && html('b.bad', ` Required probes never hit: ${missing.join(', ')}.`)));
 }

@@ -56,7 +56,7 @@ function drawHeader() {
       run.client && html('span', `client ${run.client}`),
       run.driver && html('span', `driver ${run.driver}`),
       run.property && html('span', verdict, html('b', run.property))),
-    html('h1', keepUnits(run.title ?? 'This run passes.')),
+    html('h1', {class: run.verdict === 'pass' ? 'passed' : 'failed'}, keepUnits(run.title ?? 'This run passes.')),
     html('div.evidence', run.explanation?.map(line => html('p', keepUnits(line))), drawCited(timeline)),
     run.statement && html('p.rule', html('b', `Rule ${run.property}: `), run.statement),
     run.command && command(run.command),
