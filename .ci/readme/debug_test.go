@@ -89,7 +89,7 @@ func TestDelve(t *testing.T) {
 
 	// With the README's bug, the debugger stops once at the failing step of the shrunk run, and nowhere else.
 	mustRun(t, repo, plantBug)
-	debug = "dlv debug ./cmd/ticketsim -- " + regexp.MustCompile(`run \d+ --shrink`).FindString(readFile(t, readmeFile))
+	debug = "dlv debug ./cmd/ticketsim -- " + reproduce.FindString(readFile(t, readmeFile))
 	plain := strings.Replace(debug, "dlv debug ./cmd/ticketsim --", "go run ./cmd/ticketsim", 1)
 	report, _ := shell(repo, plain).Output() // The run fails.
 	step := regexp.MustCompile(`\n> *(\d+) [^\n]* ends: not-sent`).FindSubmatch(report)

@@ -3,12 +3,10 @@ package readme
 
 import (
 	"fmt"
-	"iter"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -34,14 +32,6 @@ var (
 	// inlineCommand matches inline code that is a complete command. It matches .ci/nightly only with SWEEP_FOR set,
 	// because the default run takes eight hours.
 	inlineCommand = regexp.MustCompile(`^(go run \./cmd/|SWEEP_FOR=)`)
-
-	// In a sample of a command's output, failure matches the line that shows that the command fails, and violation the
-	// name of the rule that was broken.
-	failure   = regexp.MustCompile(`(?m)^FAIL`)
-	violation = regexp.MustCompile(`(?m)^violation of [\w-]+`)
-
-	// goRunStatus matches a program's exit status as go run prints it, before it exits with status 1 itself.
-	goRunStatus = regexp.MustCompile(`(?m)^exit status (\d+)\n\z`)
 )
 
 // shorten rewrites the documents' long-running commands so that they finish in seconds.
@@ -63,16 +53,17 @@ func newCopy(t *testing.T) string {
 	return repo
 }
 
-// TestExamples runs the README's commands in order in a single copy of the repository. Those in console blocks must end
-// as their samples do, and all others must succeed.
+// TestExamples runs the README's commands in order in a single copy of the repository. Those in console blocks must agree
+// with their samples, and all others must succeed.
 func TestExamples(t *testing.T) {
+	updateSeed(t)
 	t.Parallel()
 	repo := newCopy(t)
 	for _, m := range example.FindAllStringSubmatch(readFile(t, readmeFile), -1) {
 		switch language, code, inline := m[1], m[2], m[3]; {
 		case language == "console":
 			for command, sample := range commands(code) {
-				requireSameEnding(t, repo, command, sample)
+				checkSample(t, repo, readmeFile, command, sample)
 			}
 		case language == "sh":
 			mustRun(t, repo, "set -e\n"+shorten.Replace(code))
@@ -99,6 +90,7 @@ func TestExamples(t *testing.T) {
 // TestManual runs the manual's console blocks in order. A block runs with the README's bug if its sample shows a
 // failure, and otherwise without.
 func TestManual(t *testing.T) {
+	updateSeed(t)
 	t.Parallel()
 	repo := newCopy(t)
 	mustRun(t, repo, "git tag GOOD && git commit -qm before --allow-empty && "+plantBug+" && git commit -qam bug && "+
@@ -115,7 +107,7 @@ func TestManual(t *testing.T) {
 			mustRun(t, repo, "git checkout -q GOOD")
 		}
 		for command, sample := range commands(code) {
-			requireSameEnding(t, repo, command, sample)
+			checkSample(t, repo, manualFile, command, sample)
 			if strings.HasPrefix(command, "git bisect run") {
 				mustRun(t, repo, `test "$(git log -1 --format=%s refs/bisect/bad)" = bug`)
 			}
@@ -210,39 +202,6 @@ func anchors(t *testing.T, name string) (anchors []string) {
 		}
 	}
 	return anchors
-}
-
-// commands yields each command of a console block, with the sample of its output.
-func commands(block string) iter.Seq2[string, string] {
-	return func(yield func(command, sample string) bool) {
-		for _, part := range strings.Split("\n"+block, "\n$ ")[1:] {
-			command, sample, _ := strings.Cut(part, "\n")
-			if !yield(command, sample) {
-				return
-			}
-		}
-	}
-}
-
-// requireSameEnding runs a command, which must exit with status 1 if its sample shows a failure, and otherwise with 0.
-// It must also report any rule that the sample reports. Nothing else is compared, because it changes with the code.
-func requireSameEnding(t *testing.T, dir, command, sample string) {
-	c := shell(dir, shorten.Replace(command))
-	printed, _ := c.CombinedOutput()
-	status := c.ProcessState.ExitCode()
-	if m := goRunStatus.FindSubmatch(printed); m != nil {
-		status, _ = strconv.Atoi(string(m[1]))
-	}
-
-	want := 0
-	if failure.MatchString(sample) {
-		want = 1
-	}
-	const advice = "if a seed no longer fails, use the one that the README's sweep prints"
-	require.Equal(t, want, status, "%s\n%s\n%s", command, printed, advice)
-	if rule := violation.FindString(sample); rule != "" {
-		require.Equal(t, rule, string(violation.Find(printed)), "%s\n%s\n%s", command, printed, advice)
-	}
 }
 
 func mustRun(t *testing.T, dir, command string) {
