@@ -127,57 +127,51 @@ func ParseDigest(buf []byte, m *wire.Message) (int, error) {
 	return n, nil
 }
 
-// ParseRequest is the [wire.Parser] for client frames after the handshake.
-func ParseRequest(buf []byte, m *wire.Message) (int, error) {
-	*m = wire.Message{}
-	if len(buf) == 0 {
-		return 0, nil
-	}
-	switch buf[0] {
-	case '\n':
-		m.Op = wire.OpKeepAlive
-		return 1, nil
-	case 'A':
-		return parse(buf, m, wire.OpAcquire, 2+2+8)
-	case 'R':
-		return parse(buf, m, wire.OpRelease, 8)
-	}
-	return 0, wire.ErrOp
+// A layout describes the frames that start with one op byte. It is zero if the op byte is not defined.
+type layout struct {
+	op         wire.Op
+	headerSize int // bytes between the op byte and the tail
 }
+
+// The layouts of each direction, by op byte.
+var (
+	requests = [256]layout{
+		'A': {wire.OpAcquire, 2 + 2 + 8},
+		'R': {wire.OpRelease, 8},
+	}
+	replies = [256]layout{
+		'A': {wire.OpGranted, 8 + 8},
+		'T': {wire.OpTimedOut, 8},
+		'B': {wire.OpBusy, 8},
+		'R': {wire.OpReleased, 8},
+		'N': {wire.OpNotFound, 8},
+		'M': {op: wire.OpMoved},
+		'L': {op: wire.OpNotice},
+		'E': {op: wire.OpError},
+	}
+)
+
+// ParseRequest is the [wire.Parser] for client frames after the handshake.
+func ParseRequest(buf []byte, m *wire.Message) (int, error) { return parse(buf, m, &requests) }
 
 // ParseReply is the [wire.Parser] for server frames after the challenge.
-func ParseReply(buf []byte, m *wire.Message) (int, error) {
+func ParseReply(buf []byte, m *wire.Message) (int, error) { return parse(buf, m, &replies) }
+
+// parse decodes a keep-alive or a frame with one of the given layouts. It leaves m zero unless the frame is complete
+// and valid.
+func parse(buf []byte, m *wire.Message, layouts *[256]layout) (int, error) {
 	*m = wire.Message{}
 	if len(buf) == 0 {
 		return 0, nil
 	}
-	switch buf[0] {
-	case '\n':
+	if buf[0] == '\n' {
 		m.Op = wire.OpKeepAlive
 		return 1, nil
-	case 'A':
-		return parse(buf, m, wire.OpGranted, 8+8)
-	case 'T':
-		return parse(buf, m, wire.OpTimedOut, 8)
-	case 'B':
-		return parse(buf, m, wire.OpBusy, 8)
-	case 'R':
-		return parse(buf, m, wire.OpReleased, 8)
-	case 'N':
-		return parse(buf, m, wire.OpNotFound, 8)
-	case 'M':
-		return parse(buf, m, wire.OpMoved, 0)
-	case 'L':
-		return parse(buf, m, wire.OpNotice, 0)
-	case 'E':
-		return parse(buf, m, wire.OpError, 0)
 	}
-	return 0, wire.ErrOp
-}
-
-// parse decodes a frame of type op, with a header of headerSize bytes after the op byte. It modifies m only if the
-// frame is complete and valid.
-func parse(buf []byte, m *wire.Message, op wire.Op, headerSize int) (int, error) {
+	op, headerSize := layouts[buf[0]].op, layouts[buf[0]].headerSize
+	if op == wire.OpNone {
+		return 0, wire.ErrOp
+	}
 	tail, n, err := split(buf, 1+headerSize)
 	if n == 0 {
 		return 0, err
