@@ -90,44 +90,34 @@ func (e *Event) mark() string {
 
 // WriteJSON writes the timeline in the format described in the package documentation. It returns the first write error.
 func (t *Timeline) WriteJSON(w io.Writer) error {
-	// Exactly one field of a line is set.
-	type line struct {
-		Run        *Run        `json:"run,omitempty"`
-		Connection *Connection `json:"connection,omitempty"`
-		Event      *Event      `json:"event,omitempty"`
-		Detail     *Event      `json:"detail,omitempty"`
-		Message    *Message    `json:"message,omitempty"`
-		Evidence   *Evidence   `json:"evidence,omitempty"`
-		Stacks     *Stacks     `json:"stacks,omitempty"`
-	}
 	out := json.NewEncoder(w)
 	out.SetEscapeHTML(false)
 	var err error
-	write := func(l line) {
+	write := func(key string, value any) {
 		if err == nil {
-			err = out.Encode(&l)
+			err = out.Encode(map[string]any{key: value})
 		}
 	}
 
-	write(line{Run: &t.Run})
-	for i := range t.Connections {
-		write(line{Connection: &t.Connections[i]})
+	write("run", &t.Run)
+	for _, c := range t.Connections {
+		write("connection", c)
 	}
 	for i := range t.Events {
 		if e := &t.Events[i]; e.N > 0 {
-			write(line{Event: e})
+			write("event", e)
 		} else {
-			write(line{Detail: e})
+			write("detail", e)
 		}
 	}
-	for i := range t.Messages {
-		write(line{Message: &t.Messages[i]})
+	for _, m := range t.Messages {
+		write("message", m)
 	}
-	for i := range t.Evidence {
-		write(line{Evidence: &t.Evidence[i]})
+	for _, e := range t.Evidence {
+		write("evidence", e)
 	}
-	for i := range t.Stacks {
-		write(line{Stacks: &t.Stacks[i]})
+	for _, s := range t.Stacks {
+		write("stacks", s)
 	}
 	return err
 }
