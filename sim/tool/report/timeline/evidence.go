@@ -93,7 +93,7 @@ func (r *Recorder) locate(res *sim.Result) []int {
 			return []int{r.latestOf(f.Request)}
 		}
 		for _, d := range f.Differing {
-			if n := r.findLast(r.index.count, func(e *trace.Event) bool { return sameEvent(e, &d) }); n > 0 {
+			if n := r.findSame(r.index.count, &d); n > 0 {
 				return []int{n}
 			}
 		}
@@ -172,9 +172,7 @@ func (r *Recorder) lastOfStep(step int64) int {
 // If the violation is that the client failed to act, there is no offending event. The evidence is then the event that
 // the client should have reacted to, followed by a synthetic event that describes the missing action.
 func (r *Recorder) invariantEvidence(f *trace.Failure) []Evidence {
-	n := r.findLast(r.index.count, func(e *trace.Event) bool {
-		return sameEvent(e, &f.Event)
-	})
+	n := r.findSame(r.index.count, &f.Event)
 	evidence := []Evidence{{Text: f.Event.String(), Event: cmp.Or(n, r.index.count)}}
 	for _, note := range f.Notes {
 		evidence = append(evidence, Evidence{Text: note})
@@ -244,7 +242,7 @@ func (r *Recorder) findRelated(e *Event, f *trace.Failure) int {
 	case f.Call != 0: // The failure names the call that its first note is about, so ignore f.Related.
 		return r.findCall(e.N, f.Clients[0], f.Call)
 	case f.RelatedEvent != nil:
-		return r.findLast(r.index.count, func(o *trace.Event) bool { return sameEvent(o, f.RelatedEvent) })
+		return r.findSame(r.index.count, f.RelatedEvent)
 	}
 
 	described := func(o *trace.Event) bool {
@@ -299,6 +297,11 @@ func (r *Recorder) isRequestOf(frame *trace.Event, outcome *Event) bool {
 // latest matching call up to and including event number last.
 func (r *Recorder) findCall(last int, client int16, op trace.OpID) int {
 	return r.findLast(last, func(e *trace.Event) bool { return isCall(e.Kind) && e.Client == client && e.Op == op })
+}
+
+// findSame returns the number of the latest event up to last that is the [sameEvent] as want, or 0 if there is none.
+func (r *Recorder) findSame(last int, want *trace.Event) int {
+	return r.findLast(last, func(e *trace.Event) bool { return sameEvent(e, want) })
 }
 
 // findLast returns the number of the latest matching event up to and including number last, or 0.

@@ -155,7 +155,7 @@ func (r *Recorder) implicateLifecycles(events, cited []*Event, f *trace.Failure)
 		r.implicateCall(first.N, f.Event.Client, f.Call)
 	}
 	if f != nil && f.Request != nil {
-		if n := r.findLast(first.N, func(e *trace.Event) bool { return sameEvent(e, f.Request) }); n > 0 {
+		if n := r.findSame(first.N, f.Request); n > 0 {
 			r.event(n).lifecycles.implicate()
 		}
 	}

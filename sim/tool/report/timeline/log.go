@@ -68,7 +68,6 @@ func (r *Recorder) trimLog() {
 func logLine(e *trace.Event) Event {
 	v := Detail(e)
 	v.Client = hostName(e.Client)
-	v.raw = *e
 	return v
 }
 
