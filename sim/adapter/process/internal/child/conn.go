@@ -73,7 +73,7 @@ func (p *Process) write(id trace.ConnID, data []byte) (n int, pause trace.Time) 
 		c.writable = false
 		p.effects = append(p.effects, adapter.Effect{Kind: adapter.Write, Conn: id})
 	}
-	i := slices.IndexFunc(p.effects, func(e adapter.Effect) bool { return e.Kind == adapter.Write && e.Conn == id })
+	i := p.findEffect(adapter.Write, id)
 	if i < 0 || c.plugged {
 		c.plugged = true
 		return 0, 0
@@ -91,9 +91,7 @@ func (p *Process) write(id trace.ConnID, data []byte) (n int, pause trace.Time) 
 // noteRead records that the process read from a connection while one of its threads was preempted. It emits at most one
 // Read effect per connection per step.
 func (p *Process) noteRead(id trace.ConnID) {
-	noted := slices.ContainsFunc(p.effects, func(e adapter.Effect) bool {
-		return e.Kind == adapter.Read && e.Conn == id
-	})
+	noted := p.findEffect(adapter.Read, id) >= 0
 	if c := p.conns[id]; c != nil && !c.closed && !noted {
 		p.effects = append(p.effects, adapter.Effect{Kind: adapter.Read, Conn: id})
 	}
@@ -120,8 +118,13 @@ func (p *Process) closeConn(id trace.ConnID, half bool) {
 	}
 
 	// Many runtimes shut down a socket just before closing it. Show the pair as an ordinary close in the trace.
-	i := slices.IndexFunc(p.effects, func(e adapter.Effect) bool { return e.Kind == adapter.Close && e.Conn == id })
+	i := p.findEffect(adapter.Close, id)
 	if i >= 0 && !half {
 		p.effects[i].HalfClose = false
 	}
+}
+
+// findEffect returns the index of the current step's first effect of the given kind on a connection, or -1.
+func (p *Process) findEffect(kind adapter.EffectKind, id trace.ConnID) int {
+	return slices.IndexFunc(p.effects, func(e adapter.Effect) bool { return e.Kind == kind && e.Conn == id })
 }

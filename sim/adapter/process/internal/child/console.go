@@ -19,18 +19,17 @@ type console struct {
 }
 
 func (c *console) addStdout(text []byte) error {
-	if len(c.stdout)+len(text) > stdoutMax {
-		c.stdout = append(c.stdout, text...)[:stdoutMax] // keep the same prefix however the pipe split it
-		return &Error{Kind: ErrFlood, Detail: fmt.Sprintf("over %d MiB on stdout in one step", stdoutMax>>20)}
-	}
-	c.stdout = append(c.stdout, text...)
-	return nil
+	return addOutput(&c.stdout, text, stdoutMax, "stdout")
+}
+func (c *console) addStderr(text []byte) error {
+	return addOutput(&c.stderr, text, stderrMax, "stderr")
 }
 
-func (c *console) addStderr(text []byte) error {
-	if c.stderr = append(c.stderr, text...); len(c.stderr) > stderrMax {
-		c.stderr = c.stderr[:stderrMax]
-		return &Error{Kind: ErrFlood, Detail: fmt.Sprintf("over %d MiB on stderr in one step", stderrMax>>20)}
+// addOutput appends text to the output of the named stream, and reports a flood if that exceeds limit bytes.
+func addOutput(output *[]byte, text []byte, limit int, name string) error {
+	if *output = append(*output, text...); len(*output) > limit {
+		*output = (*output)[:limit] // keep the same prefix however the pipe split it
+		return &Error{Kind: ErrFlood, Detail: fmt.Sprintf("over %d MiB on %s in one step", limit>>20, name)}
 	}
 	return nil
 }
