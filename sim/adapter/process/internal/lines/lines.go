@@ -110,19 +110,12 @@ func parseReturn(words []string) (r Return, err error) {
 		return r, errors.New("OP must be a call number")
 	}
 	outcome, cause, explained := strings.Cut(words[2], ":")
-	if explained {
-		i := slices.IndexFunc(causes, func(c trace.Cause) bool { return c.String() == cause })
-		if i < 0 {
-			return r, fmt.Errorf("the cause after the colon must be one of %v", causes)
-		}
-		r.Cause = causes[i]
+	var ok bool
+	if r.Cause, ok = named(causes, cause); explained && !ok {
+		return r, fmt.Errorf("the cause after the colon must be one of %v", causes)
 	}
-	switch i := slices.IndexFunc(outcomes, func(o trace.Outcome) bool { return o.String() == outcome }); {
-	case i >= 0:
-		r.Outcome = outcomes[i]
-	case words[2] == crashed:
-		r.Crashed = true
-	default:
+	r.Crashed = words[2] == crashed
+	if r.Outcome, ok = named(outcomes, outcome); !ok && !r.Crashed {
 		return r, fmt.Errorf("OUTCOME must be one of %v, or %s", outcomes, crashed)
 	}
 	r.Text = strings.Join(words[3:], " ")
@@ -147,4 +140,14 @@ func (r *Return) parseGrant() (err error) {
 
 func malformed(line string, err error) error {
 	return fmt.Errorf("malformed line %.120q: %w", line, err)
+}
+
+// named returns the one among values whose String method returns name.
+func named[T fmt.Stringer](values []T, name string) (value T, ok bool) {
+	for _, v := range values {
+		if v.String() == name {
+			return v, true
+		}
+	}
+	return value, false
 }

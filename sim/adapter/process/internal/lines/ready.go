@@ -87,10 +87,8 @@ func set(field any, value string) (err error) {
 }
 
 func parseWire(value string) (trace.Wire, error) {
-	for _, w := range []trace.Wire{trace.Wire03, trace.Wire04} {
-		if value == w.String() {
-			return w, nil
-		}
+	if w, ok := named([]trace.Wire{trace.Wire03, trace.Wire04}, value); ok {
+		return w, nil
 	}
 	return 0, errors.New("must be 0.3 or 0.4")
 }
