@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -114,18 +115,13 @@ func (c *liveCmd) record(t *tool, o client.Options) (*live.Result, error) {
 
 // checkFlags rejects numbers that are out of range and addresses that do not resolve.
 func (c *liveCmd) checkFlags() error {
-	for _, b := range []struct {
-		flag            string
-		value, min, max int
-	}{
-		{flag: "callers", value: c.Callers, min: 1, max: 1024},
-		{flag: "keys", value: c.Keys, min: 1, max: 1024},
-		{flag: "ops", value: c.Ops, min: 1, max: 10_000_000},
-		{flag: "drift-ppm", value: int(c.DriftPPM), min: 0, max: history.DriftPPMMax},
-	} {
-		if b.value < b.min || b.value > b.max {
-			return fmt.Errorf("--%s: %d is not in %d..%d", b.flag, b.value, b.min, b.max)
-		}
+	if err := cmp.Or(
+		checkRange("--callers", c.Callers, 1, 1024),
+		checkRange("--keys", c.Keys, 1, 1024),
+		checkRange("--ops", c.Ops, 1, 10_000_000),
+		checkRange("--drift-ppm", int(c.DriftPPM), 0, history.DriftPPMMax),
+	); err != nil {
+		return err
 	}
 	if c.For <= 0 || c.For > 24*time.Hour {
 		return fmt.Errorf("--for: %v must be positive and at most 24h", c.For)

@@ -57,3 +57,11 @@ func (n jobsFlag) Validate() error {
 
 // workers returns the number of workers to use, defaulting to the number of CPUs.
 func (n jobsFlag) workers() int { return cmp.Or(int(n), runtime.GOMAXPROCS(0)) }
+
+// checkRange returns an error unless the flag's value is between low and high, inclusive.
+func checkRange(flag string, value, low, high int) error {
+	if value < low || value > high {
+		return fmt.Errorf("%s: %d is not in %d..%d", flag, value, low, high)
+	}
+	return nil
+}
