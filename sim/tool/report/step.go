@@ -40,44 +40,33 @@ type Step struct {
 // ReadStep reads the step in dir. It returns an error if a file is unreadable or the [StepFile] is missing.
 func ReadStep(dir string) (Step, error) {
 	s := Step{Name: filepath.Base(dir), dir: dir}
-	night, nightErr := readOptional(filepath.Join(dir, "night"))
-	began, beganErr := readOptional(filepath.Join(dir, "began"))
-	seconds, secondsErr := readOptional(filepath.Join(dir, "seconds"))
-	text, err := readTail(filepath.Join(dir, StepFile))
-	if err := cmp.Or(err, nightErr, beganErr, secondsErr); err != nil {
+	status, err := readTail(filepath.Join(dir, StepFile))
+	if err != nil {
 		return s, err
 	}
-	s.night = strings.TrimSpace(night)
+	// optional treats a missing file as empty, and keeps the first other error in readErr.
+	var readErr error
+	optional := func(name string) string {
+		text, err := readTail(filepath.Join(dir, name))
+		if !errors.Is(err, os.ErrNotExist) {
+			readErr = cmp.Or(readErr, err)
+		}
+		return text
+	}
+	s.night = strings.TrimSpace(optional("night"))
 	// Ignore malformed times, because they never affect a verdict.
-	s.began, _ = time.Parse(time.RFC3339, strings.TrimSpace(began))
-	s.seconds, _ = strconv.Atoi(strings.TrimSpace(seconds))
+	s.began, _ = time.Parse(time.RFC3339, strings.TrimSpace(optional("began")))
+	s.seconds, _ = strconv.Atoi(strings.TrimSpace(optional("seconds")))
 
-	if text = strings.TrimSpace(text); text == "skipped" {
+	if status = strings.TrimSpace(status); status == "skipped" {
 		s.Status = Skipped
-	} else if s.Status, err = strconv.Atoi(text); err != nil {
+	} else if s.Status, err = strconv.Atoi(status); err != nil {
 		s.Status = Unfinished
 	}
-	if s.Status == 0 {
-		return s, nil
+	if s.Status != 0 {
+		s.Output = optional("stdout") + optional("stderr")
 	}
-
-	for _, stream := range []string{"stdout", "stderr"} {
-		text, err := readOptional(filepath.Join(dir, stream))
-		if err != nil {
-			return s, err
-		}
-		s.Output += text
-	}
-	return s, nil
-}
-
-// readOptional is like readTail, but treats a missing file as empty.
-func readOptional(name string) (string, error) {
-	text, err := readTail(name)
-	if errors.Is(err, os.ErrNotExist) {
-		return "", nil
-	}
-	return text, err
+	return s, readErr
 }
 
 func readTail(name string) (string, error) {
