@@ -49,7 +49,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 
 	if lines := replayedLines(r.Findings); len(lines) > 0 {
 		b.WriteString("\n### Earlier findings\n\n")
-		b.WriteString(listMarkdown(lines, listedFilesMax, func(line *string) string { return escapeMarkdown(*line) }))
+		b.WriteString(listMarkdown(lines, listedFilesMax, escapeMarkdown))
 	}
 
 	_, err := io.WriteString(w, trace.Inert(b.String()))
@@ -72,15 +72,15 @@ func (r *Report) failuresMarkdown() string {
 	if len(groups) == 1 {
 		return text
 	}
-	return text + "### " + othersHeading + "\n\n" + listMarkdown(groups[1:], listedGroupsMax, func(g *group) string {
+	return text + "### " + othersHeading + "\n\n" + listMarkdown(groups[1:], listedGroupsMax, func(g group) string {
 		return escapeMarkdown(g.String()) + ": <code>" + escapeMarkdown(g.Command) + "</code>"
 	}) + "\n"
 }
 
 // listMarkdown renders up to limit findings, with the Markdown that the entry function returns for each.
-func listMarkdown[T any](findings []T, limit int, entry func(*T) string) (text string) {
-	for i := range findings[:min(len(findings), limit)] {
-		text += "- " + entry(&findings[i]) + "\n"
+func listMarkdown[T any](findings []T, limit int, entry func(T) string) (text string) {
+	for _, f := range findings[:min(len(findings), limit)] {
+		text += "- " + entry(f) + "\n"
 	}
 	if more := len(findings) - limit; more > 0 {
 		text += fmt.Sprintf("- %d more are in %s.\n", more, JSONFile)

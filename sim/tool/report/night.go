@@ -224,14 +224,14 @@ const dateLayout = "2006-01-02 15:04"
 // NightText returns a note that gives the date of the report's nightly run, so that readers can recognize a stale
 // report. It also names the directories that do not count.
 func (r *Report) NightText() (text string) {
-	switch {
+	switch began := r.Began.Format(dateLayout); {
 	case r.Began.IsZero():
 	case r.Mixed:
-		text = fmt.Sprintf("This report mixes several nights. The latest began on %s UTC.", r.Began.Format(dateLayout))
+		text = fmt.Sprintf("This report mixes several nights. The latest began on %s UTC.", began)
 	case r.Night == "":
-		text = fmt.Sprintf("This report covers the results since %s UTC.", r.Began.Format(dateLayout))
+		text = fmt.Sprintf("This report covers the results since %s UTC.", began)
 	default:
-		text = fmt.Sprintf("This report covers nightly run %s, which began on %s UTC.", r.Night, r.Began.Format(dateLayout))
+		text = fmt.Sprintf("This report covers nightly run %s, which began on %s UTC.", r.Night, began)
 	}
 	if r.OtherNights != nil && !r.Mixed {
 		text += " Not counted, because they belong to other nights: " + strings.Join(r.OtherNights, ", ") + "."

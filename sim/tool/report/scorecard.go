@@ -47,7 +47,7 @@ func scoreRows(c *sweep.Total, findings []sweep.Finding) (rows []scoreRow) {
 			row.Detail = fmt.Sprintf("in %s of %s", FormatNumber(t.Broken), Plural(t.Exercised, "seed"))
 			if row.Command = commandAmong(findings, c, id); row.Command == "" {
 				row.Detail += fmt.Sprint(", first in seed ", t.FirstSeed)
-				row.Command = ruleCommand(c, id, t.FirstSeed)
+				row.Command = ruleCommand(c, i)
 			}
 			if row.Known = onlyKnown(c, id); row.Known {
 				row.Detail += " (known)"
@@ -73,19 +73,16 @@ func commandAmong(findings []sweep.Finding, c *sweep.Total, id string) string {
 //
 // ruleCommand returns "" if the sweep detected nondeterminism, because rerunning the seed might not reproduce the
 // violation.
-func ruleCommand(c *sweep.Total, id string, seed uint64) string {
+func ruleCommand(c *sweep.Total, i rule.Invariant) string {
 	if slices.ContainsFunc(c.Failures(), func(f sweep.Finding) bool { return property.NeedsRepeat(f.Example.Property) }) {
 		return ""
 	}
-	s := c.Spec
-	s.Checks = spec.Checks(rule.SetOf(id))
-	for i := range rule.SetOf(id).All {
-		// ticketsim refuses to select a rule that the client cannot exercise, so keep the sweep's checks.
-		if c.Summary.Scorecard[i].Unobservable > 0 {
-			s.Checks = c.Checks
-		}
+	s, t := c.Spec, c.Summary.Scorecard[i]
+	// ticketsim refuses to select a rule that the client cannot exercise, so in that case keep the sweep's checks.
+	if t.Unobservable == 0 {
+		s.Checks = spec.Checks(i.Set())
 	}
-	return SeedCommand(seed, s)
+	return SeedCommand(t.FirstSeed, s)
 }
 
 // RuleCommands maps each invariant violated in c to a command that reproduces a violation. It prefers the commands of

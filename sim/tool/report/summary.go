@@ -51,9 +51,7 @@ func briefRows(s *summary.Summary) []row {
 		}},
 		faultsRow(s.Effects),
 	}
-	rows = append(rows, historyRows(s.Histories)...)
-	rows = append(rows, ruleRows(&s.Scorecard, false)...)
-	return append(rows, selfTestRows(s)...)
+	return slices.Concat(rows, historyRows(s.Histories), ruleRows(&s.Scorecard, false), selfTestRows(s))
 }
 
 func detailRows(s *summary.Summary, clients ...string) []row {
@@ -71,9 +69,7 @@ func detailRows(s *summary.Summary, clients ...string) []row {
 	if slices.ContainsFunc(otherFaults, func(name string) bool { return s.Faults[name] > 0 }) {
 		rows = append(rows, row{Label: "injected", Items: countItems(s.Faults, otherFaults, Plural[uint64])})
 	}
-	rows = append(rows, historyRows(s.Histories)...)
-	rows = append(rows, ruleRows(&s.Scorecard, true)...)
-	return append(rows, selfTestRows(s)...)
+	return slices.Concat(rows, historyRows(s.Histories), ruleRows(&s.Scorecard, true), selfTestRows(s))
 }
 
 // otherFailureRows counts the failing seeds that neither Porcupine's row nor a rule's accounts for, such as panics.
