@@ -19,6 +19,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -110,50 +111,46 @@ func (r *Row) add(m *measurement) {
 	r.Broken = slices.Compact(r.Broken)
 }
 
-// runAll runs the jobs and returns their measurements in order. Once a job fails, no new jobs start, so the results end
-// at or shortly after the first failure.
+// runAll runs the jobs and returns their measurements in order. Once a job fails, no new jobs start, so measurements
+// after the first failure may be zero.
 func runAll(ctx context.Context, o Options, jobs []job) ([]measurement, error) {
 	results := make([]measurement, len(jobs))
-	var mu sync.Mutex // guards the next three variables and serializes calls to Progress
-	started, done, failed := 0, uint64(0), false
+	var started atomic.Int64
+	var failed atomic.Bool
 
-	take := func() (i int, ok bool) {
+	var mu sync.Mutex // guards done and serializes calls to Progress
+	var done uint64
+	progress := func(finished uint64) {
 		mu.Lock()
 		defer mu.Unlock()
-		if failed || started == len(jobs) {
-			return 0, false
-		}
-		started++
-		return started - 1, true
-	}
-	finish := func(m *measurement) {
-		mu.Lock()
-		defer mu.Unlock()
-		failed = failed || m.Result.Fails()
-		if done++; o.Progress != nil {
+		if done += finished; o.Progress != nil {
 			o.Progress(done, uint64(len(jobs)))
 		}
 	}
+	progress(0)
 
-	if o.Progress != nil {
-		o.Progress(0, uint64(len(jobs)))
-	}
 	workers, working := errgroup.WithContext(ctx)
 	for range o.Workers {
 		workers.Go(func() (err error) {
 			r := worker.NewRunner(o.Adapter)
 			defer r.Close()
-			for i, ok := take(); ok && working.Err() == nil; i, ok = take() {
+			for working.Err() == nil && !failed.Load() {
+				i := int(started.Add(1)) - 1
+				if i >= len(jobs) {
+					break
+				}
 				if results[i], err = jobs[i].runOn(r); err != nil {
 					return fmt.Errorf("%w (in seed %d of %s)", err, jobs[i].Seed, jobs[i].Outage)
 				}
-				finish(&results[i])
+				if results[i].Result.Fails() {
+					failed.Store(true)
+				}
+				progress(1)
 			}
 			return context.Cause(ctx)
 		})
 	}
-	err := workers.Wait()
-	return results[:started], err
+	return results, workers.Wait()
 }
 
 // A job is a single run. It implements [worker.Batch] so that the worker process sends back just the metrics rather
