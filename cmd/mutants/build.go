@@ -46,7 +46,7 @@ func (m module) build(ctx context.Context, dir string, all []*mutant) (*program,
 		if err == nil {
 			return p, p.buildWorker(ctx)
 		}
-		if failure, ok := err.(buildError); !ok || !p.dropInvalid(all, failure.output) {
+		if !p.dropInvalid(all, err.Error()) {
 			return p, err
 		}
 	}
@@ -123,15 +123,6 @@ func (p *program) guest(ctx context.Context, client string) (file string, err er
 	})
 }
 
-// A buildError is a failure of the go command.
-type buildError struct {
-	err    error
-	output string
-}
-
-// Error returns the exit status and the compiler's messages.
-func (e buildError) Error() string { return fmt.Sprintf("go: %v: %s", e.err, e.output) }
-
 // goBuild runs a go subcommand with the mutated files overlaid on the source tree. It always passes the same flags, so
 // that builds can reuse each other's cached packages. The flags make the compiler report every error (-e) and omit
 // debug information to save time.
@@ -140,7 +131,7 @@ func (p *program) goBuild(ctx context.Context, subcommand string, args ...string
 		"-ldflags=-s -w", "-overlay", p.overlay())
 	c.Args = append(c.Args, args...)
 	if out, err := c.CombinedOutput(); err != nil {
-		return buildError{err: err, output: string(out)}
+		return fmt.Errorf("go: %v: %s", err, out)
 	}
 	return nil
 }

@@ -152,15 +152,13 @@ func (p *program) try(ctx context.Context, id int, r *result, o *options) (outco
 		return p.tryScope(ctx, mutated, id, r)
 	case o.checks != nil:
 		return p.trySweeps(ctx, mutated, id, r, o)
-	case r.label == labelLegal:
+	case r.label == labelLegal || !r.skipSweep:
 		if swept, err := p.trySweeps(ctx, mutated, id, r, o); swept != survived {
 			return swept, err
 		}
+	}
+	if r.label == labelLegal {
 		return passed, nil
-	case !r.skipSweep:
-		if swept, err := p.trySweeps(ctx, mutated, id, r, o); swept != survived {
-			return swept, err
-		}
 	}
 	return p.tryTests(ctx, mutated, id, r)
 }
