@@ -198,9 +198,7 @@ func (w *worker) poll() {
 	if !w.first || w.taken%pollSteps != 0 {
 		return
 	}
-	if w.taken >= w.stepsMax {
-		w.report.Limit = LimitStop
-	} else if w.opts.Stop != nil && w.opts.Stop(int(w.states.Load())) {
+	if w.taken >= w.stepsMax || w.opts.Stop != nil && w.opts.Stop(int(w.states.Load())) {
 		w.report.Limit = LimitStop
 	}
 }
