@@ -160,24 +160,10 @@ func (c *runCmd) examine(t *tool, s *session.Session, o outcome) (r runReport, e
 		r = runReport{outcome: shrunk}
 	}
 
-	if o.File != "" && !c.mustShow(s, &r.outcome) {
-		if r.outcome, err = replayAgain(s, r.outcome); err != nil {
-			return r, err
-		}
-	}
 	if r.timeline == nil && c.mustShow(s, &r.outcome) {
 		r, _, err = c.show(t, s, r.outcome)
 	}
 	return r, err
-}
-
-// replayAgain repeats the run of a replay file that is not shown, because a nondeterministic client may fail only then.
-func replayAgain(s *session.Session, o outcome) (outcome, error) {
-	again, err := o.Replayed.File.Replay(s, sim.Config{Start: func(h *trace.Header) { o.header = *h }})
-	if err != nil {
-		return o, err
-	}
-	return o.withRepetition(again), nil
 }
 
 // runAgain simulates o's seed a second time, and compares the two runs. The first run told us how long the run is and

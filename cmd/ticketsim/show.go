@@ -13,9 +13,10 @@ import (
 // mustShow reports whether the output needs the events or the debug prints of o's run.
 func (c *runCmd) mustShow(s *session.Session, o *outcome) bool {
 	isRequested := c.Trace || c.Stacks || c.JSON || c.History != ""
-	// A new replay file quotes the events of a short run. A replay file runs twice anyway; see replayAgain.
-	isCheap := (c.Record != "" || o.File != "") && o.Result.Steps <= timeline.StepsMax
-	return isRequested || isCheap || o.Result.Verdict != sim.Pass || s.HidesRuns()
+	// A replay file must run twice, because a nondeterministic client may fail only then. A new replay file quotes the
+	// events of a short run.
+	isForFile := o.File != "" || c.Record != "" && o.Result.Steps <= timeline.StepsMax
+	return isRequested || isForFile || o.Result.Verdict != sim.Pass || s.HidesRuns()
 }
 
 // show replays o's run and collects the events to display. Although a command may run many simulations, only this
@@ -25,7 +26,7 @@ func (c *runCmd) show(t *tool, s *session.Session, o outcome) (r runReport, agai
 	file := o.Replayed.File
 	// Honor --repeat, because a print or breakpoint may be in code that only repetitions reach, such as CopyFrom.
 	config := sim.Config{Repeat: c.Repeat && s.HidesRuns()}
-	if file.Seeded && c.History == "" && file.Verdict == sim.Pass { // A failure may depend on any earlier event.
+	if c.History == "" && file.Verdict == sim.Pass { // A failure may depend on any earlier event.
 		config.EventsFrom = max(0, o.Result.Steps-timeline.StepsMax)
 	}
 

@@ -21,6 +21,7 @@ type console struct {
 func (c *console) addStdout(text []byte) error {
 	return addOutput(&c.stdout, text, stdoutMax, "stdout")
 }
+
 func (c *console) addStderr(text []byte) error {
 	return addOutput(&c.stderr, text, stderrMax, "stderr")
 }
