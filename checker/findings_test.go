@@ -23,7 +23,7 @@ var (
 	description = regexp.MustCompile(`line (\d+): .* on lock (\S+), (?:token (\S+), )?.*?at ` + momentText +
 		`; .*at ` + momentText + `.*?(?:, token (\S+))?$`)
 	grantedByUntil = regexp.MustCompile(`by ` + momentText + `, but .* until ` + momentText)
-	twoTokens      = regexp.MustCompile(`^token (\S+) (?:was granted before the lower|had lost the lock to) token (\S+)`)
+	twoTokens      = regexp.MustCompile(`^token (\S+) (?:was granted before .*|had lost the lock to) token (\S+)`)
 )
 
 // lookalikeKeys are sets of keys that differ only in the middle, or in what a terminal does not show.

@@ -53,8 +53,8 @@ func newCopy(t *testing.T) string {
 	return repo
 }
 
-// TestExamples runs the README's commands in order in a single copy of the repository. Those in console blocks must agree
-// with their samples, and all others must succeed.
+// TestExamples runs the README's commands in order in a single copy of the repository. Those in console blocks must
+// agree with their samples, and all others must succeed.
 func TestExamples(t *testing.T) {
 	updateSeed(t)
 	t.Parallel()

@@ -88,8 +88,8 @@ func checkSample(t *testing.T, dir, document, command, sample string) {
 func withNumbersOf(printed, sample string) (string, bool) {
 	parts := strings.Split(sample, "...")
 	for i, part := range parts {
-		words := strings.Fields(number.ReplaceAllString(part, "\x00"))
-		pattern := strings.NewReplacer(" ", `\s+`, "\x00", `[0-9a-f,.]+`).Replace(regexp.QuoteMeta(strings.Join(words, " ")))
+		words := strings.Join(strings.Fields(number.ReplaceAllString(part, "\x00")), " ")
+		pattern := strings.NewReplacer(" ", `\s+`, "\x00", `[0-9a-f,.]+`).Replace(regexp.QuoteMeta(words))
 		at := regexp.MustCompile(pattern).FindStringIndex(printed)
 		if at == nil {
 			return "", false
@@ -134,7 +134,7 @@ func TestDocumentsShowOneRun(t *testing.T) {
 	for _, run := range runs {
 		require.Equal(t, run, readFile(t, "../../.github/run-page.txt"), "run .ci/regenerate samples screenshot")
 	}
-	require.Empty(t, event.FindString(shrunkRun.ReplaceAllString(both, "")), "an event outside a whole run is unchecked")
+	require.Empty(t, event.FindString(shrunkRun.ReplaceAllString(both, "")), "only a whole run can be checked")
 }
 
 func TestWithNumbersOf(t *testing.T) {

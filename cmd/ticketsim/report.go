@@ -104,7 +104,8 @@ func checkReport(r *report.Report, empty []string) (err error) {
 		err = errors.Join(err, exitWith(exit.Unknown, "%s contains no results from sweep --out", dir))
 	}
 	if r.Night != "" && len(r.Totals)+len(r.Steps) == 0 {
-		err = errors.Join(err, exitWith(exit.Unknown, "no results for nightly run %s among the latest of each directory", r.Night))
+		err = errors.Join(err, exitWith(exit.Unknown,
+			"no results for nightly run %s among the latest of each directory", r.Night))
 	}
 	for _, w := range r.Waiting {
 		err = errors.Join(err, exitWith(exit.Unknown,

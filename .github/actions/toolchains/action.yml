@@ -11,9 +11,10 @@ runs:
         # This GCC brings a C library of its own. Point it at the system's, so that it finds libraries from apt.
         flags='--sysroot=/ -B/usr/lib/x86_64-linux-gnu -isystem /usr/include/x86_64-linux-gnu'
         for name in cc c++ gcc g++; do
-          rm "$prefix/bin/$name"
-          printf '#!/bin/sh\nexec "%s" %s "$@"\n' "$prefix/bin/x86_64-conda-linux-gnu-$name" "$flags" >"$prefix/bin/$name"
-          chmod +x "$prefix/bin/$name"
+          wrapper=$prefix/bin/$name
+          rm "$wrapper"
+          printf '#!/bin/sh\nexec "%s" %s "$@"\n' "$prefix/bin/x86_64-conda-linux-gnu-$name" "$flags" >"$wrapper"
+          chmod +x "$wrapper"
         done
         echo "$prefix/bin" >>"$GITHUB_PATH"
         rustup toolchain install 1.100.1 --profile minimal

@@ -217,7 +217,8 @@ function follow() {
 }
 
 function drawLegend() {
-  const message = (fate, origin) => svg('svg', {width: 64, height: 16}, drawMessage(timeline, {fate, origin}, -4, 8, 66, 8));
+  const message = (fate, origin) => svg('svg', {width: 64, height: 16},
+    drawMessage(timeline, {fate, origin}, -4, 8, 66, 8));
   const band = kind => svg('svg', {width: 16, height: 16}, drawBand(timeline, {kind, slot: 0}, 8, 1, 15, 30));
   const shapes = [
     [message('read'), 'arrived'],

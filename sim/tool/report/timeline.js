@@ -137,7 +137,8 @@ function bandsOf(timeline) {
         break;
       }
       case 'lock-granted':
-        start(event.lock + token, 'held', laneOf('lock', event.lock), event, {label: '#' + lastDigits(timeline, event.token)});
+        start(event.lock + token, 'held', laneOf('lock', event.lock), event,
+          {label: '#' + lastDigits(timeline, event.token)});
         break;
       case 'lock-freed': end(event.lock + token, event); break;
       case 'leader-changed':
