@@ -196,7 +196,7 @@ func (a *analysis) explain(v violation, chain []grant) (reason string, support [
 	}
 
 	g := &chain[0]
-	if endedBy := a.endedBy(g); endedBy != holder && endedBy != v.other { // The report already describes those two.
+	if endedBy := a.endedBy(g); endedBy != v.op && endedBy != v.other { // The report already describes those two.
 		support = []string{a.describe(endedBy)}
 	}
 	reason += fmt.Sprintf(" by %s, but %s held the lock until %s or later%s",

@@ -31,6 +31,8 @@ var lookalikeKeys = [][]string{
 	{"tenants/eu-west/1/invoices/current", "tenants/eu-west/2/invoices/current", "tenants/eu-west/3/invoices/current"},
 	{"a\u00a0b", "a\tb", `"a\tb"`},
 	{"ab", "a\u200bb", "a\x00b"},
+	{"k", "k\ufe0f", "k\u3164"},
+	{"caf\u00e9", "cafe\u0301", "cafe"},
 }
 
 // disguise makes h's tokens, keys and times hard to tell apart, and numbers its lines. Its verdict stays the same.
@@ -55,7 +57,8 @@ func (r *randomHistory) disguise() {
 
 // visible returns what a terminal shows of text.
 func visible(text string) string {
-	return strings.NewReplacer("\t", " ", "\u200b", "", "\x00", "").Replace(trace.Wrap(text, 0))
+	hide := strings.NewReplacer("\t", " ", "\u200b", "", "\x00", "", "\ufe0f", "", "\u3164", "", "e\u0301", "\u00e9")
+	return hide.Replace(trace.Wrap(text, 0))
 }
 
 func TestDifferentThingsHaveDifferentTexts(t *testing.T) {
@@ -98,6 +101,13 @@ func TestDifferentThingsHaveDifferentTexts(t *testing.T) {
 		}
 	}
 	require.Len(t, compared, 2, "a pattern no longer matches any reason")
+}
+
+func TestNotFoundWhileHeldDescribesTheGrant(t *testing.T) {
+	c := testCase{text: `
+		acquire c1 k 1@5 2@5 wait 0 granted 7 lease 3000
+		release c1 k 5@5 6@5 token 7 tries 1 not-found`}
+	require.Contains(t, strings.Join(Check(c.history(t)).Evidence, "\n"), "line 2: client 1 calls acquire")
 }
 
 func TestOnlyEqualTimesHavePositions(t *testing.T) {

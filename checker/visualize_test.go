@@ -27,6 +27,12 @@ func TestVisualize(t *testing.T) {
 	}
 }
 
+func TestVisualizeQuotesAnInvisibleKey(t *testing.T) {
+	h := (&testCase{text: overlapText}).history(t)
+	h.Keys[0] = "k\u200b"
+	require.NotContains(t, visualize(t, h), "\u200b")
+}
+
 func TestVisualizeUnrequestedRelease(t *testing.T) {
 	s := testCase{text: unrequestedText}
 	head, chart, _ := strings.Cut(visualize(t, s.history(t)), "<iframe")

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
 
 	"ticketing/model"
 )
@@ -41,13 +44,17 @@ func Describe(h *model.History, i int, compared ...model.Stamp) string {
 	return fmt.Sprintf("%s, at %s; at %s it returns %v%s", call, called, returned, op.Outcome, details)
 }
 
-// KeyText returns a key as it is, or in Go's quoted form if it has a character that a reader could not see, such as a
-// tab. A key that begins with a quote is quoted too, so that no two keys have the same text.
+// KeyText returns a key as it is, unless a reader could not see all of it. A key with an invisible character, or with
+// an accent in a form that Unicode's NFC would change, is quoted in ASCII as in Go. So is one that begins with a quote.
 func KeyText(key string) string {
-	if strings.HasPrefix(key, `"`) || strings.ContainsFunc(key, func(r rune) bool { return !strconv.IsPrint(r) }) {
-		return strconv.Quote(key)
+	if strings.HasPrefix(key, `"`) || strings.ContainsFunc(key, isInvisible) || !norm.NFC.IsNormalString(key) {
+		return strconv.QuoteToASCII(key)
 	}
 	return key
+}
+
+func isInvisible(r rune) bool {
+	return !unicode.IsPrint(r) || unicode.In(r, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point)
 }
 
 // Caller returns the display name of op's caller. It uses h.CallerName, falling back to a name like "client 3".
