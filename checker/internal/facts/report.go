@@ -57,7 +57,7 @@ var milestoneTexts = [...]string{
 	challenged: "after the challenge, with no reply",
 	admitted:   "after the leader check was answered, with no request written",
 	used:       "after a request was written, with no result received",
-	proven:     "after a request completed",
+	proven:     "after it had served at least one request",
 }
 
 // attemptOf summarizes conn's progress so far.
@@ -149,7 +149,7 @@ func (c *Client) DescribeDials(e *trace.Event) []string {
 	if leader == trace.None {
 		heading = "there is no leader"
 	}
-	heading += fmt.Sprintf("; client %d's connections since %s s:", c.Index, trace.Seconds(since))
+	heading += fmt.Sprintf("; client %d's connections that were up at %s s or later:", c.Index, trace.Seconds(since))
 	lines := append([]string{heading}, c.describeAttempts(attempts)...)
 
 	// An earlier failure may have made the client stop dialing the leader, or stop dialing altogether. To help the
