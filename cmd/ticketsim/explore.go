@@ -91,14 +91,12 @@ func (c *exploreCmd) validate() error {
 	switch names := explore.Scopes(); {
 	case c.Scope != "" && !slices.Contains(names, c.Scope):
 		return fmt.Errorf("--scope: unknown scope %q, not one of %s", c.Scope, strings.Join(names, ", "))
-	case c.MaxStates < 1 || c.MaxStates > 1<<30:
-		return fmt.Errorf("--max-states: %d is not in 1..2^30", c.MaxStates)
-	case c.MaxDepth < 1 || c.MaxDepth > explore.MaxDepth:
-		return fmt.Errorf("--max-depth: %d is not in 1..%d", c.MaxDepth, explore.MaxDepth)
 	case c.Scope == "" && (c.Record != "" || c.HTML != ""):
 		return errors.New("--record and --html need --scope; for several scopes, use --out")
 	}
-	return nil
+	return cmp.Or(
+		checkRange("--max-states", c.MaxStates, 1, 1<<30),
+		checkRange("--max-depth", c.MaxDepth, 1, explore.MaxDepth))
 }
 
 // settings returns the explicitly set flags that must be recorded in a replay file.

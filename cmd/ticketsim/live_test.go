@@ -19,6 +19,7 @@ import (
 	"ticketing/client/clienttest"
 	"ticketing/cmd/internal/live"
 	"ticketing/model"
+	"ticketing/model/history"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/tool/exit"
 )
@@ -99,6 +100,15 @@ func TestLiveOverTLS(t *testing.T) {
 	s, output = runLive(server, "--tls") // a short --for would also shorten the time for the handshake
 	require.Equal(t, exit.Unknown, s, output)
 	require.Contains(t, output, "certificate")
+}
+
+func TestLiveAcceptsItsLimits(t *testing.T) {
+	for _, c := range []liveCmd{
+		{Callers: 1, Keys: 1, Ops: 1, For: 1},
+		{Callers: 1024, Keys: 1024, Ops: 10_000_000, DriftPPM: history.DriftPPMMax, For: 24 * time.Hour},
+	} {
+		require.NoError(t, c.checkFlags())
+	}
 }
 
 func TestLiveWrongArguments(t *testing.T) {

@@ -45,7 +45,7 @@ func seedOutcome(s *session.Session, run replay.Recording, header trace.Header) 
 
 // unreadable returns the outcome of a replay file that could not be run.
 func unreadable(path string) outcome {
-	return outcome{File: path, Replayed: session.Replayed{State: session.Unreadable}}
+	return outcome{File: path, State: session.Unreadable}
 }
 
 // withRepetition returns o, updated with a repetition of its run. A nondeterministic client may have produced a
