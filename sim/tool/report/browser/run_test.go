@@ -309,7 +309,7 @@ func TestHostileStringsStayText(t *testing.T) {
 	s.Run.Explanation = []string{hostile}
 	s.Run.Command = hostile
 	s.Run.Seed = hostile
-	s.Run.Legend = append(s.Run.Legend, timeline.Name{Name: hostile, Full: hostile + "2"})
+	s.Run.Locks = append(s.Run.Locks, timeline.Name{Name: hostile, Full: hostile + "2"})
 	for i := range s.Events {
 		s.Events[i].Text += hostile
 		s.Events[i].Brief += hostile

@@ -398,10 +398,10 @@ func TestMissingCommand(t *testing.T) {
 }
 
 func TestNoCompiler(t *testing.T) {
-	t.Setenv("CC", "no-such-compiler")
+	t.Setenv("CC", " no-such-compiler -O0")
 	err := compile(t.Context(), filepath.Join(t.TempDir(), "preload.so"))
 	require.ErrorIs(t, err, ErrNoCompiler)
-	require.ErrorContains(t, err, "tried no-such-compiler")
+	require.ErrorContains(t, err, `tried no-such-compiler -O0: exec: "no-such-compiler":`)
 }
 
 // launchAndWait is the tool of TestNoDescendantOutlivesTheTool. It calls stop when stdin ends.
