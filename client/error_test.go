@@ -86,22 +86,27 @@ var nodeFailures = []struct {
 
 const invalidReply = "n1:1 sent an invalid reply: is it a node of the service, and does it speak wire 0.3?"
 
+// startAgainst returns a client of one node, and its log. If node is nil, connections are refused.
+func startAgainst(t *testing.T, node func(net.Conn), config *tls.Config) (*client.Client, *bytes.Buffer) {
+	network := clienttest.NewNetwork(nil)
+	if node != nil {
+		listener := network.Listen("n1:1")
+		t.Cleanup(func() { listener.Close() })
+		go func() {
+			for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+				go func() { defer conn.Close(); node(conn) }()
+			}
+		}()
+	}
+	var log bytes.Buffer
+	return start(t, client.Options{Addrs: []string{"n1:1"}, Secret: "secret", Dial: network.Dial,
+		TLS: config, Logger: slog.New(slog.NewTextHandler(&log, nil))}), &log
+}
+
 func TestNodeFailures(t *testing.T) {
 	for _, tc := range nodeFailures {
 		synctest.Test(t, func(t *testing.T) {
-			network := clienttest.NewNetwork(nil)
-			if tc.node != nil {
-				listener := network.Listen("n1:1")
-				defer listener.Close()
-				go func() {
-					for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-						go func() { defer conn.Close(); tc.node(conn) }()
-					}
-				}()
-			}
-			var log bytes.Buffer
-			c := start(t, client.Options{Addrs: []string{"n1:1"}, Secret: "secret", Dial: network.Dial,
-				TLS: tc.tls, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+			c, log := startAgainst(t, tc.node, tc.tls)
 			err := try(c, time.Second)
 			require.EqualError(t, err, tc.text)
 			require.Equal(t, strings.Contains(tc.text, "timed out"), errors.Is(err, context.DeadlineExceeded))
@@ -115,6 +120,37 @@ func TestNodeFailures(t *testing.T) {
 			}
 			require.NotContains(t, log.String(), "secret")
 			require.NotContains(t, log.String(), digest)
+		})
+	}
+}
+
+// A node that hangs up without a byte is probably misconfigured. One that does so later may only be restarting.
+func TestHangUpBeforeTheChallengeWarns(t *testing.T) {
+	for level, node := range map[string]func(net.Conn){"WARN": hangUp, "INFO": afterDigest(hangUp)} {
+		synctest.Test(t, func(t *testing.T) {
+			c, log := startAgainst(t, node, nil)
+			require.Error(t, try(c, time.Second))
+			require.NoError(t, c.Close(background))
+			require.Equal(t, 1, strings.Count(log.String(), "connection ended"), log)
+			require.Contains(t, log.String(), "level="+level+` msg="connection ended"`)
+		})
+	}
+}
+
+// A service whose clock runs 0.1% fast ends a wait early. That is no reason to blame the context's deadline.
+func TestDistantDeadlineDoesNotShortenTheWait(t *testing.T) {
+	for _, took := range []time.Duration{999 * time.Millisecond, time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			c, _ := startAgainst(t, afterDigest(func(conn net.Conn) {
+				var m wire.Message
+				wire.ParseRequest(exchange(conn, leaderCheck(wire.OpNotFound)), &m)
+				time.Sleep(took)
+				sends(frame(fmt.Sprint("timed-out ledger, owner ", m.Owner)))(conn)
+			}), nil)
+			ctx, cancel := context.WithTimeout(background, time.Hour)
+			defer cancel()
+			_, err := c.Do(ctx, "ledger", within(time.Second), nothing)
+			require.EqualError(t, err, `client: acquire "ledger": the lock was held for the whole wait`)
 		})
 	}
 }

@@ -48,7 +48,8 @@ func TestNoFunctionAndNoTries(t *testing.T) {
 			_, err := do(c, background, "key", minute, nil)
 			require.EqualError(t, err, "client: nil function passed to Do")
 		}
-		_, _, err := client.Retry{Tries: -1}.Acquire(background, c, "key", minute)
+		_, ok, err := client.Retry{Tries: -1}.Acquire(background, c, "key", minute)
+		require.False(t, ok)
 		require.EqualError(t, err, "client: Retry.Tries is -1, which is negative")
 		require.Zero(t, c.Stats().Dials)
 	})
