@@ -29,8 +29,8 @@ func headerOf(p cluster.Params, a *adapter.Adapter) *trace.Header {
 	return &h
 }
 
-// changedOptions returns the value for [trace.Header.Options]. Shrinking resets the options that a failure does not
-// need, so those that remain are a lead.
+// changedOptions returns the value for [trace.Header.Options]. Shrinking resets an option unless the failure needs it
+// or it shortens the run, so those that remain are a lead.
 func changedOptions(o demux.Options) []string {
 	changed := optionsBeyond(o, scenario.BaselineOptions())
 	// Many runs discard the baseline for the client's defaults, and then only add an identity.

@@ -104,14 +104,16 @@ func TestReportsOmitWhatClientLacks(t *testing.T) {
 	}
 }
 
-// A shrunk run keeps only the options that its failure needs, and its heading names them.
-func TestHeadingNamesTheOptionsThatMatter(t *testing.T) {
+// A heading names the option that a failure needs. It may name others too, because the shrinker keeps an option that
+// makes the run shorter.
+func TestHeadingNamesTheOptionThatMatters(t *testing.T) {
 	for want, matters := range map[string]func(o demux.Options) bool{
-		`1 client;`:                             func(demux.Options) bool { return true },
-		`1 client with ConnectTimeout=\d+ms;`:   func(o demux.Options) bool { return o.ConnectTimeout < time.Second },
-		`1 client with MaxHeld=\d+;`:            func(o demux.Options) bool { return 0 < o.MaxHeld && o.MaxHeld < 99 },
-		`1 client with Backoff.Own=1ns\.\.1ns;`: func(o demux.Options) bool { return o.Backoff.Own.Cap == 1 },
-		`1 client with default options;`:        func(o demux.Options) bool { return o.MaxLane == 0 },
+		`ConnectTimeout=\d+ms`: func(o demux.Options) bool {
+			return 0 < o.ConnectTimeout && o.ConnectTimeout < time.Second
+		},
+		`MaxHeld=\d+`:            func(o demux.Options) bool { return 0 < o.MaxHeld && o.MaxHeld < 99 },
+		`Backoff.Own=1ns\.\.1ns`: func(o demux.Options) bool { return o.Backoff.Own.Cap == 1 },
+		`default options`:        func(o demux.Options) bool { return o.MaxLane == 0 },
 	} {
 		a := core.New(func(o demux.Options) (demux.Core, error) {
 			if matters(o) {
@@ -132,7 +134,7 @@ func TestHeadingNamesTheOptionsThatMatter(t *testing.T) {
 		require.NoError(t, err)
 		events, err := timeline.Of(s, shrunk.File)
 		require.NoError(t, err)
-		require.Regexp(t, want, strings.Join(strings.Fields(RunText(events)), " "))
+		require.Regexp(t, `1 client with ([^;]+, )?`+want+`[,;]`, strings.Join(strings.Fields(RunText(events)), " "))
 	}
 }
 
