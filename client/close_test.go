@@ -314,14 +314,14 @@ func TestCloseEndsPauseOfRetry(t *testing.T) {
 	})
 }
 
-// A Close with a done context must not return while a concurrent one has yet to stop the client.
+// A Close whose context ends must not return while a concurrent one has yet to stop the client.
 func TestNoAcquireAfterConcurrentClose(t *testing.T) {
 	var preempt atomic.Bool
 	inBubble(t, preemptOnce(&preempt), func(t *testing.T, _ *clienttest.Server, c *client.Client) {
 		preempt.Store(true)
 		closeSoon(c)
 
-		c.Close(canceled)
+		c.Close(timeout(t, time.Millisecond))
 		require.ErrorIs(t, try(c, time.Second), client.ErrClosed)
 	})
 }

@@ -115,7 +115,7 @@ func TestNodeFailures(t *testing.T) {
 			require.Equal(t, "n1:1", e.Addr)
 			require.NoError(t, c.Close(background)) // nothing is logged after this
 			if tc.reason == client.ErrNotConfigured {
-				require.Contains(t, log.String(), "level=WARN")
+				require.Contains(t, log.String(), `level=WARN msg="connection ended"`)
 				require.Contains(t, log.String(), `the leader is \"N1:1\", but the configured addresses are [\"n1:1\"]`)
 			}
 			require.NotContains(t, log.String(), "secret")
@@ -137,9 +137,9 @@ func TestHangUpBeforeTheChallengeWarns(t *testing.T) {
 	}
 }
 
-// A service whose clock runs 0.1% fast ends a wait early. That is no reason to blame the context's deadline.
-func TestDistantDeadlineDoesNotShortenTheWait(t *testing.T) {
-	for _, took := range []time.Duration{999 * time.Millisecond, time.Second} {
+// A context is not blamed for a short wait if it has no deadline, or if a clock that runs 0.1% fast explains it.
+func TestWaitThatNoDeadlineShortened(t *testing.T) {
+	for took, hasDeadline := range map[time.Duration]bool{0: false, 999 * time.Millisecond: true, time.Second: true} {
 		synctest.Test(t, func(t *testing.T) {
 			c, _ := startAgainst(t, afterDigest(func(conn net.Conn) {
 				var m wire.Message
@@ -147,8 +147,10 @@ func TestDistantDeadlineDoesNotShortenTheWait(t *testing.T) {
 				time.Sleep(took)
 				sends(frame(fmt.Sprint("timed-out ledger, owner ", m.Owner)))(conn)
 			}), nil)
-			ctx, cancel := context.WithTimeout(background, time.Hour)
-			defer cancel()
+			ctx := background
+			if hasDeadline {
+				ctx = timeout(t, time.Hour)
+			}
 			_, err := c.Do(ctx, "ledger", within(time.Second), nothing)
 			require.EqualError(t, err, `client: acquire "ledger": the lock was held for the whole wait`)
 		})

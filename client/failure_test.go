@@ -64,8 +64,33 @@ func TestLostReleaseIsNotATimeout(t *testing.T) {
 func TestNothingToExplain(t *testing.T) {
 	l := idleLoop(t, Options{})
 	require.Nil(t, l.explain())
+	require.ErrorContains(t, l.unreleased(1), "no release of it was answered in time")
 	l.current = &conn{loop: l, failure: &failures[demux.ReasonLost]}
 	require.Nil(t, l.explain())
+}
+
+// A connection is in use if a call or a release without a call waits for it, so its loss explains their failure.
+func TestLossOfAConnectionInUse(t *testing.T) {
+	for _, tc := range []struct{ hasCall, hasRelease bool }{{true, false}, {false, true}, {true, true}} {
+		l := idleLoop(t, Options{})
+		if tc.hasCall {
+			l.calls[1] = newCall()
+		}
+		if tc.hasRelease {
+			l.releasing[grantID{"k", 7}] = new(Grant)
+		}
+		l.fail(newConn(l, 1, "n1:1"), demux.ReasonLost, nil, nil)
+		require.NotNil(t, l.explain(), "%+v", tc)
+	}
+}
+
+// A release that was given up may have freed the lock, whatever becomes of later attempts (rule resent-n).
+func TestDoubtOutlastsLaterReleases(t *testing.T) {
+	var g Grant
+	g.settle(&demux.Effect{Outcome: demux.Indeterminate})
+	g.settle(&demux.Effect{Outcome: demux.NotSent, Cause: demux.CauseFull})
+	g.settle(&demux.Effect{Outcome: demux.NotFound})
+	require.Equal(t, Gone, g.knownEnding())
 }
 
 func TestTLSIsNotSuggestedIfOn(t *testing.T) {
