@@ -94,8 +94,9 @@ func TestReplayFileFailsIfEitherRunFails(t *testing.T) {
 		require.Equal(t, 2, runs)
 
 		for _, odd := range []int{1, 2} {
-			s, _, _ = runWithFaultyRuns(func(run int) bool { return run == odd }, "run", file)
+			s, output, _ := runWithFaultyRuns(func(run int) bool { return run == odd }, "run", file)
 			require.Equal(t, exit.Violation, s, "only run %d fails; %s", odd, ops)
+			require.NotContains(t, output, "all 0 events")
 		}
 	}
 }

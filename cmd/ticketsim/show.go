@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"math"
 
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -10,13 +11,15 @@ import (
 	"ticketing/sim/tool/session"
 )
 
+// wantsEvents reports whether the flags ask for the events of a run, even if it passes.
+func (c *runCmd) wantsEvents() bool { return c.Trace || c.Stacks || c.JSON || c.History != "" }
+
 // mustShow reports whether the output needs the events or the debug prints of o's run.
 func (c *runCmd) mustShow(s *session.Session, o *outcome) bool {
-	isRequested := c.Trace || c.Stacks || c.JSON || c.History != ""
 	// A replay file must run twice, because a nondeterministic client may fail only then. A new replay file quotes the
 	// events of a short run.
 	isForFile := o.File != "" || c.Record != "" && o.Result.Steps <= timeline.StepsMax
-	return isRequested || isForFile || o.Result.Verdict != sim.Pass || s.HidesRuns()
+	return c.wantsEvents() || isForFile || o.Result.Verdict != sim.Pass || s.HidesRuns()
 }
 
 // show replays o's run and collects the events to display. Although a command may run many simulations, only this
@@ -26,8 +29,13 @@ func (c *runCmd) show(t *tool, s *session.Session, o outcome) (r runReport, agai
 	file := o.Replayed.File
 	// Honor --repeat, because a print or breakpoint may be in code that only repetitions reach, such as CopyFrom.
 	config := sim.Config{Repeat: c.Repeat && s.HidesRuns()}
-	if c.History == "" && file.Verdict == sim.Pass { // A failure may depend on any earlier event.
-		config.EventsFrom = max(0, o.Result.Steps-timeline.StepsMax)
+	isLongPass := o.Result.Verdict == sim.Pass && o.Result.Steps > timeline.StepsMax
+	switch {
+	case !isLongPass: // A failure may depend on any earlier event.
+	case !c.wantsEvents():
+		config.EventsFrom = math.MaxInt64
+	case c.History == "":
+		config.EventsFrom = o.Result.Steps - timeline.StepsMax
 	}
 
 	recorder := timeline.NewRecorder(file)
@@ -42,7 +50,7 @@ func (c *runCmd) show(t *tool, s *session.Session, o outcome) (r runReport, agai
 	// Capturing prints costs a message for each step. That would double the time of a long run that passes, so such a
 	// run is captured only if the client has printed before.
 	runner := replay.Runner(s)
-	if s.HidesRuns() || o.Result.Verdict != sim.Pass || o.Result.Steps <= timeline.StepsMax {
+	if s.HidesRuns() || !isLongPass {
 		runner = s.Showing(onPrint)
 	}
 	if again, err = file.Replay(runner, recorder.Config(config)); err != nil {

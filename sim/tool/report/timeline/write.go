@@ -35,7 +35,9 @@ func (t *Timeline) Text() string {
 	if t.IsLong {
 		b.WriteString("the run is long, so only the events that seem related are shown\n")
 	}
-	fmt.Fprintf(&b, "run --trace shows all %d events, and the parameters\n", t.traced)
+	if t.traced > 0 { // The repetition of a long run that passed collects no events, and can still fail.
+		fmt.Fprintf(&b, "run --trace shows all %d events, and the parameters\n", t.traced)
+	}
 	return b.String()
 }
 
