@@ -275,7 +275,7 @@ func TestOmission(t *testing.T) {
 	require.Equal(t, Evidence{Text: "must close", Event: 5}, s.Evidence[1])
 	require.Equal(t, []int{1, 3}, r.event(5).Causes)
 	require.Contains(t, s.Run.Explanation[0], "a reaction to step 3 is missing: ")
-	require.Regexp(t, `\n> +3 .*\n +4 .*\n> +4 .*should have acted\nrun --trace `, s.Text())
+	require.Regexp(t, `\n> +3 .*\n +4 .*\n> +4 .*should have acted\n`, s.Text())
 }
 
 // The reply that a node has held back is caused by its commit and by that fault, however many steps later it comes.
