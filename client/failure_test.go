@@ -5,6 +5,7 @@ package client
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"testing"
@@ -82,6 +83,15 @@ func TestLossOfAConnectionInUse(t *testing.T) {
 		l.fail(newConn(l, 1, "n1:1"), demux.ReasonLost, nil, nil)
 		require.NotNil(t, l.explain(), "%+v", tc)
 	}
+}
+
+// Only the end of the stream shows that the node closed the connection.
+func TestNetworkErrorAfterPartOfAChallenge(t *testing.T) {
+	l := idleLoop(t, Options{})
+	c := newConn(l, 1, "n1:1")
+	c.received = true
+	l.fail(c, demux.ReasonLost, nil, errors.New("reset"))
+	require.Equal(t, "the connection to n1:1 failed: reset", c.failure.text)
 }
 
 // A release that was given up may have freed the lock, whatever becomes of later attempts (rule resent-n).

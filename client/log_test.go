@@ -230,6 +230,23 @@ func TestReplyToExpiredCallIsRecovery(t *testing.T) {
 	})
 }
 
+// A reply ends an outage, even if the same read ends the connection.
+func TestLastReplyOfAConnectionIsRecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dials atomic.Int32
+		c, log := startAgainst(t, afterDigest(func(conn net.Conn) {
+			if dials.Add(1) > 1 {
+				var m wire.Message
+				wire.ParseRequest(exchange(conn, leaderCheck(wire.OpNotFound)), &m)
+				sends(frame(fmt.Sprint("busy ledger, owner ", m.Owner)) + frame("error no_leader"))(conn)
+			}
+		}), nil)
+		require.ErrorIs(t, try(c, time.Second), client.ErrBusy)
+		require.NoError(t, c.Close(background))
+		require.Contains(t, log.String(), `msg="leader available"`)
+	})
+}
+
 // The replacement of a frozen leader keeps a call queued for a long time, and then steps down.
 func TestLongWaitAfterFailoverIsNoWarning(t *testing.T) {
 	withLog(t, func(t *testing.T, l *logged) {

@@ -251,6 +251,24 @@ func TestErrorsDuringWrite(t *testing.T) {
 	})
 }
 
+// The node is blamed for not reading a request, even if the reply to an earlier one is overdue.
+func TestErrorDuringWriteAfterOverdueReply(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, _ *client.Client) {
+		var slow atomic.Bool
+		var l logged
+		l.ignoresRequests.Store(true)
+		c := startWrapped(t, s, func(conn net.Conn) net.Conn {
+			return slowWriter{&socket{Conn: conn, logged: &l}, &slow}
+		})
+		require.ErrorContains(t, try(c, time.Second), "node-0:1 has not answered")
+
+		synctest.Wait()
+		slow.Store(true)
+		_, _, err := c.Acquire(cancelledAfter(2*time.Millisecond), "ledger", minute)
+		require.ErrorContains(t, err, "context canceled: node-0:1 has not read a request")
+	})
+}
+
 // If a connection ends just before a write, the request is still unsent and moves to the next connection.
 func TestResetBeforeWrite(t *testing.T) {
 	change := func(o *client.Options) {
