@@ -31,7 +31,12 @@ func TestSanitizersReportNothingInACorrectProgram(t *testing.T) {
 	all := []string{"address", "thread", "undefined", "leak", "address -static-libasan"}
 	for _, name := range all[:long.N(2, len(all))] {
 		t.Run(name, func(t *testing.T) {
-			configFor := sanitized(t, "-fsanitize="+name)
+			flags := "-fsanitize=" + name
+			// The thread sanitizer must be linked dynamically, which Clang does only on request. GCC rejects this query.
+			if dir, err := CC("-print-runtime-dir").Output(); err == nil && name == "thread" {
+				flags += " -shared-libsan -Wl,-rpath," + string(dir)
+			}
+			configFor := sanitized(t, flags)
 			for _, script := range []string{"$0 sanitized", "ASAN_OPTIONS= TSAN_OPTIONS= $0 sanitized"} {
 				p, out := start(t, configFor(script))
 				require.Empty(t, out.Stderr)
