@@ -354,6 +354,19 @@ func TestCloseWaitsForDoAfterFailedRelease(t *testing.T) {
 	}
 }
 
+// A Do that has returned leaves nothing to wait for once its lease is over, even if its release was never answered.
+func TestCloseForgetsDoWhoseReleaseWasGivenUp(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		ending, _ := c.Do(background, "key", minute, func(context.Context, *client.Grant) error {
+			s.SetLeader(-1)
+			return nil
+		})
+		require.Equal(t, client.NotEnded, ending)
+		time.Sleep(time.Hour)
+		require.NoError(t, c.Close(background))
+	})
+}
+
 // One release is held up until another has freed the lock and Close has finished. It gets the same result.
 func TestReleaseThatLosesRaceWithClose(t *testing.T) {
 	var preempt atomic.Bool
