@@ -304,6 +304,12 @@ var failures = []struct {
 			_, err := h.client.Do(ctx, "ledger", minute, nothing)
 			return err
 		}},
+	{notSent + "context canceled: node-0:1 has not answered", []error{client.ErrNotSent, context.Canceled},
+		func(h *held) error {
+			h.server.Network.HoldReplies(true)
+			try(h.client, time.Second) // An overdue reply holds new acquires back.
+			return h.acquire(cancelledAfter(time.Millisecond))
+		}},
 	{indeterminate + "timed out: " + noReplyDue, []error{client.ErrIndeterminate, context.DeadlineExceeded},
 		func(h *held) error {
 			ctx, cancel := context.WithTimeout(background, 500*time.Millisecond)

@@ -94,13 +94,21 @@ func TestNetworkErrorAfterPartOfAChallenge(t *testing.T) {
 	require.Equal(t, "the connection to n1:1 failed: reset", c.failure.text)
 }
 
-// A release that was given up may have freed the lock, whatever becomes of later attempts (rule resent-n).
-func TestDoubtOutlastsLaterReleases(t *testing.T) {
-	var g Grant
-	g.settle(&demux.Effect{Outcome: demux.Indeterminate})
-	g.settle(&demux.Effect{Outcome: demux.NotSent, Cause: demux.CauseFull})
-	g.settle(&demux.Effect{Outcome: demux.NotFound})
-	require.Equal(t, Gone, g.knownEnding())
+// What a "not found" means depends on the grant's earlier releases (rule resent-n).
+func TestNotFoundAfterEarlierReleases(t *testing.T) {
+	givenUp := demux.Effect{Outcome: demux.Indeterminate}
+	refused := demux.Effect{Outcome: demux.NotSent, Cause: demux.CauseFull}
+	for want, earlier := range map[Ending][]demux.Effect{
+		Lost:     {refused},
+		Gone:     {givenUp, refused},
+		Released: {{Outcome: demux.Released}},
+	} {
+		var g Grant
+		for _, e := range append(earlier, demux.Effect{Outcome: demux.NotFound}) {
+			g.settle(&e)
+		}
+		require.Equal(t, want, g.knownEnding())
+	}
 }
 
 func TestTLSIsNotSuggestedIfOn(t *testing.T) {
