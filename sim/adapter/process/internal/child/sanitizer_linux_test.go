@@ -32,7 +32,7 @@ func TestSanitizersReportNothingInACorrectProgram(t *testing.T) {
 	for _, name := range all[:long.N(2, len(all))] {
 		t.Run(name, func(t *testing.T) {
 			flags := "-fsanitize=" + name
-			// The thread sanitizer must be linked dynamically, which Clang does only on request. GCC rejects this query.
+			// The thread sanitizer must be linked dynamically, which Clang does only if asked. GCC rejects this query.
 			if dir, err := CC("-print-runtime-dir").Output(); err == nil && name == "thread" {
 				flags += " -shared-libsan -Wl,-rpath," + string(dir)
 			}
