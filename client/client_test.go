@@ -458,23 +458,6 @@ func TestConcurrentReleasesAgree(t *testing.T) {
 	})
 }
 
-// Simultaneous releases of held grants all succeed, even beyond MaxReleases (rule own-capacity).
-func TestAllHoldersRelease(t *testing.T) {
-	limits := func(o *client.Options) { o.MaxReleases, o.MaxHeld = 1000, 4000 }
-	inBubble(t, limits, func(t *testing.T, s *clienttest.Server, c *client.Client) {
-		grants := make([]*client.Grant, 3000)
-		for i := range grants {
-			grants[i] = acquire(t, c, strconv.Itoa(i))
-		}
-		var holders sync.WaitGroup
-		for _, g := range grants {
-			holders.Go(func() { release(t, g, client.Released) })
-		}
-		holders.Wait()
-		require.Zero(t, s.Status().Locks)
-	})
-}
-
 func TestTrace(t *testing.T) {
 	var log []string
 	traced := func(o *client.Options) {

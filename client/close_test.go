@@ -382,28 +382,3 @@ func TestReleaseThatLosesRaceWithClose(t *testing.T) {
 		release(t, g, client.Released)
 	})
 }
-
-// A release that is refused during Close is not reported as unreleased if its caller retries in time.
-func TestCloseForgivesRepeatedRelease(t *testing.T) {
-	small := func(o *client.Options) { o.MaxReleases, o.MaxHeld = 1, 1 }
-	inBubble(t, small, func(t *testing.T, s *clienttest.Server, c *client.Client) {
-		a, b, last := acquire(t, c, "a"), acquire(t, c, "b"), acquire(t, c, "c")
-		release(t, last, client.Released)
-		acquire(t, start(t, s.ClientOptions()), "other")
-		go c.Acquire(background, "other", minute) // keeps Close waiting
-		time.Sleep(time.Millisecond)
-		s.Network.HoldReplies(true)
-		go a.Release(background)
-		closed := make(chan error, 1)
-		go func() { closed <- c.Close(background) }()
-		synctest.Wait()
-
-		_, err := b.Release(background)
-		require.ErrorIs(t, err, client.ErrFull)
-		s.Network.HoldReplies(false)
-		time.Sleep(time.Millisecond)
-		release(t, a, client.Released)
-		release(t, b, client.Released)
-		require.NoError(t, <-closed, "every lock of the client has been released")
-	})
-}

@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"testing"
 	"testing/synctest"
@@ -149,18 +150,48 @@ func TestFunctionsContextEndsBeforeLease(t *testing.T) {
 			time.AfterFunc(tc.queued, func() { holder.Release(background) })
 
 			o := client.AcquireOptions{Wait: time.Minute, Lease: tc.lease}
-			ending, err := c.Do(background, "job", o, func(ctx context.Context, _ *client.Grant) error {
+			ending, err := c.Do(background, "job", o, func(ctx context.Context, g *client.Grant) error {
 				child, cancel := context.WithCancel(ctx)
 				defer cancel()
 				<-child.Done()
 				require.Equal(t, tc.lease-tc.lease/1000-tc.early, time.Since(granted), "%+v", tc)
 				require.Equal(t, client.ErrLeaseExpired, context.Cause(child))
+				require.Zero(t, time.Until(g.Deadline()))
 				return ctx.Err()
 			})
 			require.Equal(t, client.Released, ending)
-			require.EqualError(t, err,
-				`client: do "job": the lease may have expired while the function ran: context deadline exceeded`)
+			require.ErrorIs(t, err, context.DeadlineExceeded)
 		})
+	}
+}
+
+// Do says that the lease may have expired only if it may have, even if the function passes on its context's cause.
+func TestDoSaysWhatHappenedToLease(t *testing.T) {
+	const overran = `client: do "job": the function ran past its deadline, although the lock was still held`
+	const expired = `client: do "job": the lease may have expired while the function ran`
+	for _, tc := range []struct {
+		result func(ctx context.Context) error
+		suffix string
+	}{
+		{func(context.Context) error { return nil }, ""},
+		{context.Cause, ""},
+		{context.Context.Err, ": context deadline exceeded"},
+		{
+			func(ctx context.Context) error { return fmt.Errorf("write: %w", context.Cause(ctx)) },
+			": write: too little of the lease was left",
+		},
+	} {
+		for late, want := range map[time.Duration]string{0: overran, lease: expired} {
+			withDefaults(t, 1, func(t *testing.T, _ *clienttest.Server, c *client.Client) {
+				_, err := c.Do(background, "job", leased, func(ctx context.Context, _ *client.Grant) error {
+					<-ctx.Done()
+					time.Sleep(late)
+					return tc.result(ctx)
+				})
+				require.EqualError(t, err, want+tc.suffix)
+				require.ErrorIs(t, err, client.ErrLeaseExpired)
+			})
+		}
 	}
 }
 

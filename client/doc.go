@@ -26,7 +26,7 @@
 //	Release  Released          the lock is free                      nothing
 //	         Lost, Gone        the lease had expired, or may have    check any work that was not fenced
 //	Do       ErrHeld           the lock was held for the whole wait  retry later
-//	         ErrLeaseExpired   the function may have run unlocked    check any work that was not fenced
+//	         ErrLeaseExpired   fn overran, or may have run unlocked  check any work that was not fenced
 //
 // Use errors.Is to test for these outcomes. An error matches only the outcome of the call that returned it, even if the
 // context was cancelled with another call's error as the cause. The exception is Do, whose error also matches its
@@ -41,7 +41,7 @@
 //	Acquire, worst case        max(wait, ConnectTimeout) + 1s + Grace + ReplyStall, or ctx's deadline if earlier
 //	Release                    ConnectTimeout + Grace + ReplyStall (ReplyStallMax if other replies keep arriving)
 //	Do                         Acquire + the function + Release
-//	Close                      CloseGrace, or up to ConnectTimeout if ctx has a later deadline
+//	Close                      CloseGrace; up to ConnectTimeout with a later deadline, or to pick its moment
 //
 // For an acquire, Grace is extended by 0.1% of the wait. A transport that is slow to abort a write adds up to 50ms.
 //
@@ -76,7 +76,11 @@
 //     Its other queued acquires fail with ErrIndeterminate, and a release in flight may end as Gone. Each client counts
 //     only its own, so many replicas can still build a long queue.
 //
-// A deadline closes the connection only if the request's write has been blocked for CancelGrace.
+// A deadline closes the connection only if the request's write has been blocked for CancelGrace. A cancelled release
+// goes on in the background, and closes nothing.
+//
+// If a process freezes with its connection open, it can neither withdraw its queued acquires nor release their grants.
+// Each of them, even a cancelled one, then blocks the key for one lease. Short waits and leases limit that cost.
 //
 // # Implementation
 //

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"ticketing/client/demux"
@@ -30,7 +29,7 @@ var (
 // The reasons for ErrNotSent and ErrIndeterminate. Error.Reason is one of these or, if nothing more specific is known,
 // context.Canceled or context.DeadlineExceeded.
 var (
-	// ErrFull means that the client has reached Options.MaxAcquires or Options.MaxReleases.
+	// ErrFull means that an acquire was refused because of Options.MaxAcquires.
 	ErrFull = errors.New("too many pending requests")
 	// ErrClosed means that Close was called.
 	ErrClosed = errors.New("the client is closed")
@@ -46,10 +45,12 @@ var (
 	ErrConnection = errors.New("connection failed")
 )
 
-// ErrLeaseExpired means that [Client.Do] ran its function, but the lease may have expired before the function finished,
-// so someone else may have held the lock meanwhile. Check any work that was not protected by the fencing token. It is
-// also the cause of the function's context at its deadline. Do wraps this error, so test for it with errors.Is.
-var ErrLeaseExpired = errors.New("the lease may have expired while the function ran")
+// ErrLeaseExpired means that [Client.Do] ran its function, but the function ran past [Grant.Deadline], or the lease may
+// have expired before it finished. Unless the Ending is Released, someone else may have held the lock meanwhile, so
+// check any work that was not protected by the fencing token. Do wraps this error, so test for it with errors.Is.
+//
+// It is also the cause of the function's context at that deadline, when the lock is normally still held.
+var ErrLeaseExpired = errors.New("too little of the lease was left")
 
 // ErrUnreleased means that [Client.Close] may have left a lock held: a release got no reply, a function passed to
 // [Client.Do] did not return in time, or a grant from [Client.Acquire] was not released. Such a grant counts only until
@@ -92,7 +93,7 @@ func (c *Client) newError(ctx context.Context, op, key string, r *result) *Error
 	switch f := r.failure; {
 	case r.Cause == demux.CauseFull:
 		e.Reason = ErrFull
-		e.details = "too many pending requests: see Options.Max" + strings.ToUpper(op[:1]) + op[1:] + "s"
+		e.details = "too many pending requests: see Options.MaxAcquires"
 	case c.closed.Load():
 		e.Reason = ErrClosed
 		e.details = ErrClosed.Error()

@@ -321,7 +321,7 @@ var failures = []struct {
 	{releaseInDoubt + "timed out: cannot connect to node-0:1: connection refused",
 		[]error{client.ErrIndeterminate, client.ErrConnection, context.DeadlineExceeded},
 		func(h *held) error { h.server.Close(); return h.release(background) }},
-	{releaseInDoubt + "timed out", []error{client.ErrIndeterminate, context.DeadlineExceeded},
+	{releaseInDoubt + "timed out: node-0:1 has not answered", []error{client.ErrIndeterminate, context.DeadlineExceeded},
 		func(h *held) error {
 			h.server.Network.HoldReplies(true)
 			ctx, cancel := context.WithTimeout(background, time.Millisecond)

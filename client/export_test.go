@@ -57,5 +57,5 @@ func (g *Grant) Twin() *Grant { return &Grant{client: g.client, key: g.key, toke
 // be idle or finished.
 func (c *Client) Releasing() int {
 	c.Stats() // orders this read after the loop's writes
-	return len(c.loop.releasing)
+	return c.loop.releasing.len()
 }

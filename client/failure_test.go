@@ -46,7 +46,7 @@ func TestDeadlineDecidesTimeout(t *testing.T) {
 			l.history.last = &failures[demux.ReasonLost]
 			pending := newCall()
 			pending.in.Deadline = demux.Time(deadline)
-			l.calls[1] = pending
+			l.calls.put(1, pending)
 
 			time.Sleep(time.Second)
 			l.complete(&demux.Effect{Op: 1, Outcome: demux.Indeterminate})
@@ -75,10 +75,10 @@ func TestLossOfAConnectionInUse(t *testing.T) {
 	for _, tc := range []struct{ hasCall, hasRelease bool }{{true, false}, {false, true}, {true, true}} {
 		l := idleLoop(t, Options{})
 		if tc.hasCall {
-			l.calls[1] = newCall()
+			l.calls.put(1, newCall())
 		}
 		if tc.hasRelease {
-			l.releasing[grantID{"k", 7}] = new(Grant)
+			l.releasing.put(grantID{"k", 7}, new(Grant))
 		}
 		l.fail(newConn(l, 1, "n1:1"), demux.ReasonLost, nil, nil)
 		require.NotNil(t, l.explain(), "%+v", tc)

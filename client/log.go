@@ -23,7 +23,8 @@ func newOutage(leader string) *outage {
 	return &outage{leader: leader, logged: map[failureKey]bool{}, overdueAt: demux.Never}
 }
 
-// An outageClock measures for how long calls have been waiting for a connection to the leader.
+// An outageClock measures for how long calls have been waiting for a connection to the leader. A release that has
+// outlived its call counts as a call.
 type outageClock struct {
 	age     time.Duration
 	at      demux.Time // when age was last advanced
@@ -50,7 +51,7 @@ func (c *outageClock) advance(now demux.Time, waiting bool, gapMax time.Duration
 // advanceOutage brings the outage's clock up to date, if there is an outage.
 func (l *loop) advanceOutage(now demux.Time) {
 	if l.outage != nil {
-		l.outage.clock.advance(now, len(l.calls) > 0 && !l.core.HandshakeDone(), l.opts.ConnectTimeout/4)
+		l.outage.clock.advance(now, l.hasWork() && !l.core.HandshakeDone(), l.opts.ConnectTimeout/4)
 	}
 }
 

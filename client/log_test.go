@@ -151,6 +151,16 @@ func TestOutageWarnsOnce(t *testing.T) {
 		{defaults.ConnectTimeout * 30, time.Hour},
 	}
 	for name, set := range outages {
+		t.Run(name+"/only a release whose call has returned", func(t *testing.T) {
+			withLog(t, func(t *testing.T, l *logged) {
+				g, _, _ := l.client.Acquire(background, "job", client.AcquireOptions{Lease: time.Hour})
+				set(l, true)
+				_, err := g.Release(timeout(t, time.Millisecond))
+				require.ErrorIs(t, err, client.ErrIndeterminate)
+				time.Sleep(2 * defaults.ConnectTimeout)
+				require.Equal(t, 1, strings.Count(l.take(), `level=WARN msg="leader unavailable"`))
+			})
+		})
 		for _, caller := range callers {
 			t.Run(fmt.Sprintf("%s/wait=%v,timeout=%v", name, caller.wait, caller.timeout), func(t *testing.T) {
 				withLog(t, func(t *testing.T, l *logged) {

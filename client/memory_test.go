@@ -12,6 +12,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/clienttest"
+	"ticketing/sim/simtest/long"
 )
 
 // The memory of a client grows with neither its past calls nor its past connections. A sweep does not check that.
@@ -33,6 +34,43 @@ func TestMemoryIsFlat(t *testing.T) {
 		growth := liveBytes() - before
 		t.Logf("the heap has grown by %d bytes in %d rounds", growth, rounds)
 		require.Less(t, growth, int64(rounds*bytesPerRound))
+	})
+}
+
+// The memory that a burst of releases needs is freed once they have expired, even if the client stays in use.
+func TestMemoryReturnsAfterOutage(t *testing.T) {
+	// bytesPerHolder is less than any record of a release, and leaves room for the tables' usual sizes.
+	const bytesPerHolder = 24
+	holders := long.N(40_000, 100_000)
+	synctest.Test(t, func(t *testing.T) {
+		s := clienttest.New(clienttest.Options{})
+		defer s.Close()
+		c, err := client.New(client.Options{Addrs: s.Addrs, Dial: s.Network.Dial, MaxHeld: 1})
+		require.NoError(t, err)
+		waiter := func() { c.Acquire(background, "key", client.AcquireOptions{Wait: 18 * time.Hour, Lease: lease}) }
+
+		finish := hold(c, holders, func(client.Ending, error) {})
+		s.SetStall(0, clienttest.BeforeChallenge)
+		s.Network.Reset()
+		synctest.Wait()
+		finish()
+		require.Equal(t, holders, c.Stats().Releases)
+
+		go waiter()
+		time.Sleep(12 * time.Hour)
+		go waiter()
+		time.Sleep(12 * time.Hour)
+		require.Equal(t, 1, c.Stats().Acquires)
+		require.Zero(t, c.Stats().Releases)
+
+		// The service and the runtime keep memory too, so measure what is freed along with the client.
+		with := liveBytes()
+		require.NoError(t, c.Close(background))
+		synctest.Wait()
+		c = nil
+		kept := with - liveBytes()
+		t.Logf("the client has kept %d bytes", kept)
+		require.Less(t, kept, int64(holders*bytesPerHolder))
 	})
 }
 

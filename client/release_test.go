@@ -1,7 +1,11 @@
 package client_test
 
 import (
+	"context"
+	"strconv"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -115,4 +119,87 @@ func TestFirstCallAfterLongOutage(t *testing.T) {
 			})
 		}
 	}
+}
+
+// hold starts n calls to Do, one at a time. The result ends their functions, and waits for the calls.
+func hold(c *client.Client, n int, check func(client.Ending, error)) (finish func()) {
+	var holders sync.WaitGroup
+	entered, done := make(chan struct{}), make(chan struct{})
+	for i := range n {
+		holders.Go(func() {
+			check(c.Do(background, strconv.Itoa(i), minute, func(context.Context, *client.Grant) error {
+				entered <- struct{}{}
+				<-done
+				return nil
+			}))
+		})
+		<-entered
+	}
+	return func() {
+		close(done)
+		holders.Wait()
+	}
+}
+
+// No release is refused, even if far more holders than MaxHeld finish together (rule own-capacity).
+func TestAllHoldersRelease(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		finish := hold(c, 2*defaults.MaxHeld, func(ending client.Ending, _ error) {
+			if ending != client.Released {
+				t.Error(ending)
+			}
+		})
+		s.SetLeader(-1) // All the releases are then pending at once.
+		time.AfterFunc(time.Second, func() { s.SetLeader(0) })
+		finish()
+		require.Zero(t, s.Status().Locks)
+		require.NoError(t, c.Close(background))
+	})
+}
+
+// A release whose context ends returns on time, says why, and leaves only its request behind.
+func TestReleaseWhoseContextEnds(t *testing.T) {
+	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		g := acquire(t, c, "key")
+		s.SetLeader(-1)
+		synctest.Wait()
+
+		const calls = 3
+		for range calls {
+			began := time.Now()
+			_, err := g.Release(timeout(t, time.Second))
+			require.Equal(t, time.Second, time.Since(began))
+			require.ErrorIs(t, err, client.ErrIndeterminate)
+			require.ErrorIs(t, err, client.ErrNoLeader)
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+		}
+		require.Equal(t, 1, c.Stats().Releases)
+		require.EqualValues(t, calls, c.Stats().Indeterminate)
+
+		s.SetLeader(0)
+		time.Sleep(defaults.Backoff.NoLeader.Cap + 1)
+		require.Zero(t, s.Status().Locks)
+		release(t, g, client.Released)
+	})
+}
+
+// An overdue context is past its deadline, but its timer fires only a moment later.
+type overdue struct{ context.Context }
+
+func (o overdue) Deadline() (time.Time, bool) {
+	deadline, ok := o.Context.Deadline()
+	return deadline.Add(-time.Microsecond), ok
+}
+
+// A deferred Release or Close can begin between a context's deadline and its timer.
+func TestPassedDeadlineIsIgnored(t *testing.T) {
+	inWorld(t, time.Millisecond, func(t *testing.T, w *world, c *client.Client) {
+		ending, err := acquire(t, c, "first").Release(overdue{timeout(t, time.Microsecond)})
+		require.NoError(t, err)
+		require.Equal(t, client.Released, ending)
+
+		go acquire(t, c, "second").Release(background)
+		require.NoError(t, c.Close(overdue{timeout(t, time.Microsecond)}))
+		require.Zero(t, w.Status().Locks)
+	})
 }

@@ -5,7 +5,7 @@ import "ticketing/client/demux"
 // Stats is a snapshot of a client's gauges and counters.
 type Stats struct {
 	Acquires    int // pending acquires, including unanswered ones whose calls have returned
-	Releases    int // pending release calls, and releases that go on after their calls have returned
+	Releases    int // release calls that are waiting, plus releases for which no call is waiting any more
 	Held        int // unreleased grants that the client tracks; see Options.MaxHeld
 	Orphans     int // unclaimed grants the client is releasing on its own, as after a cancellation
 	Connections int // connections that are dialing, open or closing

@@ -24,6 +24,7 @@ func TestNoGrant(t *testing.T) {
 			require.Empty(t, g.Key())
 			require.Zero(t, g.Token())
 			require.Zero(t, g.Lease())
+			require.Zero(t, g.Deadline())
 			require.Equal(t, "no grant", g.String())
 		}
 	})

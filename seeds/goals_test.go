@@ -32,7 +32,6 @@ var goals = map[string]goal{
 	"grant-to-unissued-owner.replay":               {probes: []string{"held-grant/foreign"}},
 	"late-grant-is-released.replay":                {probes: []string{"orphan/late-grant"}, shows: lateGrantReleased},
 	"release-after-close.replay":                   {shows: releaseAfterClose},
-	"second-release-with-full-table.replay":        {shows: secondReleaseFindsNoSlot},
 
 	"frozen-leader.replay":       {probes: []string{"server.silent", "heartbeat/due", "heartbeat/no-answer"}},
 	"misleading-node.replay":     {probes: []string{"server.misleading", "proven/answered"}},
@@ -204,18 +203,6 @@ func releaseAfterClose(r *run) bool {
 	return r.some(releaseWritten, func(e event, rest events) bool {
 		again := []event{closeCalled, releaseCalled(e), {outcome: trace.NotSent, cause: trace.CauseClosed}}
 		return rest.through(writeEnded(e)).has(again...) && rest.through(returned(e)).has(again...)
-	})
-}
-
-func secondReleaseFindsNoSlot(r *run) bool {
-	if r.options.MaxHeld != 1 || r.options.MaxReleases != 1 {
-		return false
-	}
-	full := func(call event, rest events) bool { return rest.has(event{step: call.step, cause: trace.CauseFull}) }
-	return r.some(event{kind: trace.ReleaseCalled}, func(e event, rest events) bool {
-		return rest.through(returned(e)).some(event{kind: trace.ReleaseCalled}, func(second event, rest events) bool {
-			return second.token != e.token && !full(second, rest) && rest.some(releaseCalled(e), full)
-		})
 	})
 }
 

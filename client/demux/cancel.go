@@ -36,18 +36,24 @@ func (m *Machine) cancelAcquire(slot int32) {
 
 	c := m.current()
 	c.cancelled++
+	m.cancelledByKey[r.key]++
 	if isPileUp := c.cancelled >= pileMax || 2*c.cancelled >= m.opts.MaxAcquires; isPileUp && !m.shuttingDown {
 		m.count(probeCancelGracePileUp)
 		c.pauseEnds = min(c.pauseEnds, after(m.now, Time(m.opts.CancelGrace)))
 	}
 }
 
-// noteCancelledReply records the reply to one of c's cancelled acquires. The reply ends a pause: the queue is moving,
+// noteCancelledReply records the reply to a cancelled acquire of key on c. The reply ends a pause: the queue is moving,
 // so a close would probably cross a grant.
-func (m *Machine) noteCancelledReply(c *conn) {
+func (m *Machine) noteCancelledReply(c *conn, key string) {
 	m.count(probeCancelGraceAnswered)
 	c.cancelled--
 	c.pauseEnds = Never
+
+	m.cancelledByKey[key]--
+	if m.cancelledByKey[key] == 0 {
+		delete(m.cancelledByKey, key)
+	}
 }
 
 // IsPaused reports whether new acquires are held back because cancelled ones have piled up (rule cancel-grace).

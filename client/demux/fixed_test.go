@@ -12,7 +12,6 @@ import (
 func (o Options) WithFixed() Options {
 	const ms, s = time.Millisecond, time.Second
 	o.MaxAcquires = cmp.Or(o.MaxAcquires, 1024)
-	o.MaxReleases = cmp.Or(o.MaxReleases, 1024)
 	o.MaxHeld = cmp.Or(o.MaxHeld, 4096)
 	o.MaxClosing = cmp.Or(o.MaxClosing, 4)
 	o.MaxWrite = cmp.Or(o.MaxWrite, 65536)

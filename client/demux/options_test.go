@@ -89,7 +89,7 @@ func checkOption[T any](t *testing.T, o *Options, name string, field *T, valid, 
 		*field = v
 		want := *o
 		if name == "MaxAcquires" { // The defaults of three options follow others.
-			want.MaxLane += want.MaxAcquires - defaults.MaxAcquires
+			want.MaxLane += 2 * (want.MaxAcquires - defaults.MaxAcquires)
 		}
 		want.ReplyStallMax = max(want.ReplyStallMax, want.ReplyStall)
 		want.DialTimeoutMax = max(want.DialTimeoutMax, want.DialTimeout)
@@ -117,8 +117,7 @@ func TestSizeOptions(t *testing.T) {
 		checkOption(t, &o, name, field, []int{low, high}, []int{-1, below, high + 1})
 	}
 	check("MaxAcquires", &o.MaxAcquires, 1, 1<<20)
-	check("MaxReleases", &o.MaxReleases, 1, 1<<20)
-	check("MaxLane", &o.MaxLane, 1, 1<<21)
+	check("MaxLane", &o.MaxLane, 1, 1<<22)
 	check("MaxHeld", &o.MaxHeld, 1, 1<<20)
 	check("MaxClosing", &o.MaxClosing, 1, 64)
 	check("MaxWrite", &o.MaxWrite, 256, 1<<24)

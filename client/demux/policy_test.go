@@ -94,17 +94,6 @@ func TestHeldGrantIsFoundInAnyCell(t *testing.T) {
 	}
 }
 
-// Holders that release their locks must not use up the room for other releases.
-func TestHeldReleasesLeaveCapacity(t *testing.T) {
-	h := newHarness(t, Options{MaxReleases: 1})
-	h.connect()
-	h.grant(1, "a", 10)
-	h.release(2, "a", 10)
-	h.wantWrite(1, "release a, token 10")
-	h.release(3, "b", 11)
-	h.wantIdle()
-}
-
 // An expired orphan would otherwise occupy the lane for good.
 func TestExpiredOrphanEndsWithItsConnection(t *testing.T) {
 	h := newHarness(t, Options{LaneTimeout: time.Second})

@@ -99,7 +99,7 @@ func TestEncodingIsCanonical(t *testing.T) {
 // States with equal encodings have the same effects for the same inputs, and lead to states with equal encodings.
 func TestEqualEncodingsBehaveIdentically(t *testing.T) {
 	o := Options{Addrs: []string{"n1:1", "n2:1"},
-		MaxAcquires: 2, MaxReleases: 2, MaxLane: 1, MaxHeld: 1, MaxClosing: 2}.WithFixed()
+		MaxAcquires: 2, MaxLane: 1, MaxHeld: 1, MaxClosing: 2}.WithFixed()
 	seen := map[string]string{}
 	merged := 0
 	scratch := new(Machine)

@@ -11,7 +11,7 @@ func (m *Machine) giveUpRelease(key string, token uint64, expiry Time) {
 	m.noteUnreleased(key, token, expiry-Time(m.opts.LaneTimeout))
 }
 
-// noteUnreleased records that a release was rejected or dropped. Its grant counts toward Effect.Unreleased until its
+// noteUnreleased records that a release was dropped. Its grant counts toward Effect.Unreleased until its
 // lease ends, or a later release is answered. A release that shutdown was to finish counts even after its lease.
 func (m *Machine) noteUnreleased(key string, token uint64, leaseEnd Time) {
 	if m.shuttingDown {
@@ -23,10 +23,10 @@ func (m *Machine) noteUnreleased(key string, token uint64, leaseEnd Time) {
 // rememberUnreleased makes a grant count toward Effect.Unreleased until at least the given time.
 func (m *Machine) rememberUnreleased(key string, token uint64, until Time) {
 	u := &m.unreleased
-	if slot := u.find(key, token); slot != 0 {
-		g := u.grants.at(slot)
-		g.expiry = max(g.expiry, until)
-	} else if until > m.now {
+	if earlier, found := u.take(key, token); found {
+		until = max(until, earlier)
+	}
+	if until > m.now {
 		u.evict(m.now, unreleasedMax-1)
 		u.add(key, token, until)
 	}

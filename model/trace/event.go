@@ -83,6 +83,8 @@ const (
 	WriteStarted // write-started
 	// The client closes a connection. Sets Conn and Reason.
 	ConnClosed // conn-closed
+	// Our core reports the end of a release that has outlived a call. Sets Key, Token, Outcome and Cause.
+	ReleaseEnded // release-ended
 	// A dial succeeds. Sets Conn.
 	ConnOpened // conn-opened
 	// The transport accepted at least one byte of a frame. Sets Conn and the frame fields.

@@ -15,8 +15,8 @@ func (k Kind) OfCaller() bool {
 // faults, even those that affect a client.
 func (k Kind) OfClient() bool {
 	switch k {
-	case DialStarted, FrameWritten, WriteStarted, ConnClosed, ConnOpened, FrameSent, FrameUnsent, WriteEnded,
-		BytesReceived, ReplyRead, ReadWhilePreempted, InputBlocked, ConnEnded, TimerFired, StepEnded:
+	case DialStarted, FrameWritten, WriteStarted, ConnClosed, ReleaseEnded, ConnOpened, FrameSent, FrameUnsent,
+		WriteEnded, BytesReceived, ReplyRead, ReadWhilePreempted, InputBlocked, ConnEnded, TimerFired, StepEnded:
 		return true
 	}
 	return k.OfCaller()

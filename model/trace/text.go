@@ -155,6 +155,9 @@ func (e *Event) clientSentence() string {
 			return client + " closes " + conn
 		}
 		return fmt.Sprintf("%s closes %s (%s)", client, conn, e.Reason)
+	case ReleaseEnded:
+		return fmt.Sprintf("%s's background release of token %d of lock %s ends: %s",
+			client, e.Token, KeyText(e.Key), e.outcomeText())
 	case ConnOpened:
 		return conn + ofClient(e.Client) + " is open"
 	case FrameSent:

@@ -240,6 +240,10 @@ const (
 
 	AttemptEnded // Op, Outcome, Cause: an attempt returns Busy or NotSent to the helper
 	AttemptBegan // Op, Wait: the helper calls again, with the same key, lease and deadline
+
+	// ReleaseEnded is demux.EffectEnded, and sets Key, Token, Outcome and Cause. Only a client that sets [Adapter.Core]
+	// must report it.
+	ReleaseEnded
 )
 
 // AttemptsMax is the maximum number of attempts for one Acquire input.
@@ -255,6 +259,7 @@ type Effect struct {
 	Op      trace.OpID
 	Conn    trace.ConnID
 	Addr    string // dialing an address that is not in Setup.Addrs fails
+	Key     string
 	Token   uint64 // fencing token, if Granted
 	Data    []byte // must stay unchanged until Wrote or Ended
 	Wait    uint32 // milliseconds

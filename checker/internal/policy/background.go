@@ -33,7 +33,7 @@ func (k *lane) checkReturn(v View) {
 		return
 	}
 
-	isRejected := v.Call.Start.Step == v.Step && (e.Cause == trace.CauseFull || e.Cause == trace.CauseClosed)
+	isRejected := v.Call.Start.Step == v.Step && e.Cause == trace.CauseClosed
 	switch {
 	case isRejected && o.addedIn < v.Step:
 		return
@@ -44,23 +44,5 @@ func (k *lane) checkReturn(v View) {
 	o.required = false
 	if isRejected {
 		k.entries = facts.Remove(k.entries, o)
-	}
-}
-
-// mayOverflow reports whether the core may have more releases without a call than it keeps (rule own-capacity).
-func (k *lane) mayOverflow(v View) bool {
-	limit := v.MaxHeld + v.MaxReleases
-	return len(k.entries) > limit && k.count(true) > limit
-}
-
-// exemptOverflow makes the releases without a call optional if the core may have dropped some. Close must still report
-// them; see leases.
-func (k *lane) exemptOverflow(v View) {
-	if !k.mayOverflow(v) {
-		return
-	}
-	for i := range k.entries {
-		o := &k.entries[i]
-		o.required = o.required && (!o.called || o.hasCall(v))
 	}
 }

@@ -46,7 +46,8 @@ func (k *Checks) findReasons(v View, conn *facts.Conn) {
 	// A time limit passes.
 	allow(timer && mayExpireInWrite(v, conn), reason{})
 	allow(timer && mayHaveStalledWrite(v, conn), reason{backoff: lost, timeout: true})
-	silent := (timer || isCall(e) && !conn.Admitted) && mayHaveStalled(v, conn, k) || mayLeaveSilentNode(v, conn, k)
+	stalled := (timer || isCall(e) && !conn.Admitted) && mayHaveStalled(v, conn, k)
+	silent := stalled || k.failover.mayLeave(v, conn, &k.lane)
 	allow(silent && !conn.Admitted, reason{backoff: lost, timeout: true, slowDial: true})
 	allow(silent && conn.Admitted, reason{backoff: own, timeout: true})
 }
@@ -103,7 +104,7 @@ func checkClose(v View, k *Checks) {
 
 	switch user := userOf(v); {
 	case v.Shutdown.Called:
-		checkDrained(v, &k.lane)
+		checkDrained(v, k)
 	case k.graces.latestCertain() != nil:
 		v.FailAll(rule.CancelGrace, rule.Causes.Set(), k.graces.latestCertain().cancel, "%s", k.graces.text(v))
 	case !isInUse(v, &k.lane):

@@ -192,15 +192,12 @@ type cancelledCall struct {
 	op trace.OpID // the call that must return in this step, or 0
 }
 
-func (k *cancelledCall) observe(v View, l *lane) {
+func (k *cancelledCall) observe(v View) {
 	switch call := v.Call; {
 	case v.Event.Kind != trace.CancelCalled || call == nil:
 	case call.Release:
 		v.Exercise(rule.OneRelease)
-		// A core whose table of background releases is full ignores the cancellation, and so does one that has stopped.
-		if !l.mayOverflow(v) && !hasStopped(v) {
-			k.op = call.Op
-		}
+		k.op = call.Op
 	case !awaitsWriteEnd(v, call) && !mayHaveTimedOut(v, call):
 		k.op = call.Op
 	}

@@ -14,6 +14,10 @@ import (
 type leases struct {
 	grants facts.Table[lease]
 
+	// unreleased is an upper bound on the grants that callers hold and have not started releasing. It includes those
+	// whose leases are over, because they may still count toward MaxHeld.
+	unreleased int
+
 	// forgotten is the latest end among the leases that the core may have stopped tracking because of MaxHeld. The core
 	// may assume that end for any grant that it does not know.
 	forgotten facts.Moment
@@ -26,8 +30,8 @@ type lease struct {
 	known   bool // the core certainly knows of the lock
 }
 
-// observe processes the current event. It must run after capacity.observe.
-func (k *leases) observe(v View, r *reservations) {
+// observe processes the current event.
+func (k *leases) observe(v View) {
 	switch e := v.Event; {
 	case v.Orphan != nil:
 		if o := v.Orphan; k.grants.Find(o.MatchKey) == nil {
@@ -35,11 +39,14 @@ func (k *leases) observe(v View, r *reservations) {
 			*k.grants.Add(o.MatchKey) = lease{end: v.Now().Add(o.Lease), known: mustRelease(v, o) && !v.IsTimerDue()}
 		}
 	case e.Kind == trace.OutcomeReached && e.Outcome == trace.Granted && v.Call != nil:
-		k.add(v, v.Call.GrantKey(e.Token), r)
+		k.add(v, v.Call.GrantKey(e.Token))
 		if v.Call.Overtaken { // The core took in the grant first, although the trace shows both replies before it.
 			k.noteReply(v, v.Call.GrantKey(e.Token))
 		}
 	case e.Kind == trace.ReleaseCalled:
+		if !v.GrantOf(facts.ReleaseOf(e)).ReleaseCalled {
+			k.unreleased--
+		}
 		if l := k.grants.Find(facts.ReleaseOf(e)); l != nil {
 			l.held, l.known = false, l.known || !v.Shutdown.Called
 		}
@@ -64,13 +71,15 @@ func (k *leases) noteReply(v View, grant facts.MatchKey) {
 }
 
 // add records that a caller received grant in the current event.
-func (k *leases) add(v View, grant facts.MatchKey, r *reservations) {
+func (k *leases) add(v View, grant facts.MatchKey) {
 	k.grants = slices.DeleteFunc(k.grants, func(g facts.Entry[lease]) bool { return g.Value.isOver(v) })
 	end := v.Now().Add(facts.Millis(v.Event.Lease))
 	*k.grants.Add(grant) = lease{end: end, held: true, tracked: true, known: true}
-	if r.has(grant) {
+	k.unreleased++
+	if k.unreleased <= v.MaxHeld {
 		return
 	}
+	// The core may have evicted a grant, and we cannot tell which.
 	for i := range k.grants {
 		if l := &k.grants[i].Value; l.held {
 			l.tracked, k.forgotten = false, facts.Later(k.forgotten, l.end)
@@ -120,12 +129,12 @@ func (k *leases) mayBeLeft(v View) bool {
 }
 
 func (k *leases) copyFrom(src *leases) {
-	k.grants, k.forgotten = append(k.grants[:0], src.grants...), src.forgotten
+	k.grants, k.unreleased, k.forgotten = append(k.grants[:0], src.grants...), src.unreleased, src.forgotten
 }
 
 func (k *leases) encode(e *facts.Encoder) {
 	e.Timer(k.forgotten, 0)
-	e.Uints(uint64(len(k.grants)))
+	e.Uints(uint64(k.unreleased), uint64(len(k.grants)))
 	for _, g := range k.grants {
 		e.MatchKey(g.MatchKey)
 		e.Flags(g.Value.held, g.Value.tracked, g.Value.known)

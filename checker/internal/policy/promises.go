@@ -43,7 +43,7 @@ func (k *promises) observe(v View, l *leases, releases *lane) {
 	case e.Op == k.awaited && e.Cause == trace.CauseClosed && !hasStopped(v):
 		v.Fail(rule.ShutDown, call.Called,
 			"this call came while Close was waiting for a lock's holder; Close began %s, and its limit is %s",
-			v.Ago(v.Shutdown.CalledAt), drainLimitText(v))
+			v.Ago(v.Shutdown.CalledAt), limitText(v, drainLimit(v)))
 	}
 }
 

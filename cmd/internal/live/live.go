@@ -41,7 +41,7 @@ import (
 
 // Options configures a run. Client.Addrs is required, and Duration, OpsMax, Callers and Keys must be positive.
 type Options struct {
-	// Client holds the client options. Run overrides MaxAcquires, MaxReleases, ConnectTimeout and CloseGrace.
+	// Client holds the client options. Run overrides MaxAcquires, ConnectTimeout and CloseGrace.
 	Client client.Options
 	// Proxy injects network faults between the clients and the service: delays, splits, resets, half-open connections.
 	Proxy bool
@@ -112,7 +112,6 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 		return nil, errors.New("live: Options.Duration, OpsMax, Callers and Keys must be positive")
 	}
 	o.Client.MaxAcquires = o.Callers
-	o.Client.MaxReleases = o.Callers
 	o.Client.ConnectTimeout = time.Second // callers retry anyway, and the run must end on time if the service is down
 	o.Client.CloseGrace = closeGrace
 	o.replyTimeout = cmp.Or(o.replyTimeout, reachTimeout+time.Duration(len(o.Client.Addrs))*frozenNodeDelay)

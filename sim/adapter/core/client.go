@@ -28,6 +28,8 @@ type Client struct {
 type run struct {
 	setup adapter.Setup `state:"config"`
 	steps int           `state:"unexplored: it only spaces out leak checks, and a scope checks on every step"`
+
+	closing bool `state:"derived: core"` // the core has received InputClose
 }
 
 // Start implements [adapter.Client].
@@ -54,7 +56,7 @@ func (c *Client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 
 	to := &c.input
 	to.Kind = inputKindOf(in.Kind)
-	to.Failed = in.Failed
+	to.Failed = in.Failed && in.Kind == adapter.Wrote
 	to.Op = demux.OpID(in.Op << c.setup.OpShift)
 	to.Gen = demux.Generation(in.Conn)
 	to.Key = in.Key
@@ -66,13 +68,18 @@ func (c *Client) Step(now trace.Time, in *adapter.Input) ([]adapter.Effect, erro
 	to.N = in.N
 	to.Promised = in.Promised
 
-	c.effects = c.translate(c.effects, c.core.Step(demux.Time(now), to))
+	// Like package client, pass on only the first Close. The step must still fire any timers that are due.
+	if in.Kind == adapter.Shutdown && c.closing {
+		*to = demux.Input{Kind: demux.InputTick}
+	}
+	c.closing = c.closing || in.Kind == adapter.Shutdown
+
+	effects := c.core.Step(demux.Time(now), to)
+	c.effects = c.translate(c.effects, effects)
 	c.findings = nil
 	c.addFinding(c.checkLeaks())
-	for i := range c.effects {
-		if e := &c.effects[i]; e.Kind == adapter.Return {
-			c.addFinding(checkComplete(e))
-		}
+	for i := range effects {
+		c.addFinding(checkDetails(&effects[i]))
 	}
 	return c.effects, nil
 }
@@ -83,11 +90,16 @@ func (c *Client) addFinding(f *trace.Failure) {
 	}
 }
 
-// checkComplete verifies that a grant includes its lease. The general checks treat the lease as optional, but the core
-// must always set it.
-func checkComplete(e *adapter.Effect) *trace.Failure {
-	if e.Outcome == trace.Granted && e.Lease == 0 {
+// checkDetails verifies the details of an effect that package client relies on, but that are optional for other clients
+// or missing from the trace.
+func checkDetails(e *demux.Effect) *trace.Failure {
+	switch isClose := e.Kind == demux.EffectClose; {
+	case e.Outcome == demux.Granted && e.Lease == 0:
 		return adapter.InterfaceViolation("the core returns a grant without its lease")
+	case isClose && (e.Reason == demux.ReasonNone || e.Reason >= demux.ReasonLost):
+		return adapter.InterfaceViolation("the core closes a connection without a reason of its own")
+	case isClose && (e.Reason == demux.ReasonMoved) != (e.Data != nil):
+		return adapter.InterfaceViolation("the core must name a leader if and only if it closes for a redirect")
 	}
 	return nil
 }
@@ -142,17 +154,13 @@ func (c *Client) Findings() []*trace.Failure { return c.findings }
 // translate converts the core's effects to simulator effects, reusing buf.
 func (c *Client) translate(buf []adapter.Effect, effects []demux.Effect) []adapter.Effect {
 	buf = state.Resize(buf, len(effects))
-	n := 0
 	for i := range effects {
-		from, to := &effects[i], &buf[n]
-		if from.Kind == demux.EffectEnded {
-			continue // No call returns, so the simulator has nothing to do.
-		}
-		n++
+		from, to := &effects[i], &buf[i]
 		to.Kind = effectKindOf(from.Kind)
 		to.Outcome = OutcomeOf(from.Outcome)
 		to.Op = c.traceOp(from.Op)
 		to.Conn = trace.ConnID(from.Gen)
+		to.Key = from.Key
 		to.Token = from.Token
 		to.Data = from.Data
 		to.Reason = ""
@@ -173,7 +181,7 @@ func (c *Client) translate(buf []adapter.Effect, effects []demux.Effect) []adapt
 			to.Addr = c.addr(from.Addr)
 		}
 	}
-	return buf[:n]
+	return buf
 }
 
 // addr returns the ith configured address. It tolerates an out-of-range index, which a buggy core may produce.

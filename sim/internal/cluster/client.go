@@ -247,6 +247,10 @@ func (cs *clients) perform(c int, e *adapter.Effect) {
 		if e.Op == trace.CloseOp {
 			cs.all[c].closed = true
 		}
+	case adapter.ReleaseEnded:
+		ended := cs.begin(trace.ReleaseEnded, c)
+		ended.Key, ended.Token, ended.Outcome, ended.Cause = cs.keyOf([]byte(e.Key)), e.Token, e.Outcome, e.Cause
+		cs.emit()
 	case adapter.AttemptEnded:
 		cs.workload.attemptEnded(c, e)
 	case adapter.AttemptBegan:

@@ -79,6 +79,8 @@ type caller struct {
 
 	// promised is true if the caller promised to release the grant of its latest acquire.
 	promised bool
+	// keeping is the bit in open of the release that keeps that promise, or 0.
+	keeping uint8
 
 	invalid  bool     `state:"unexplored: the core gets no bad arguments"` // the latest acquire has a bad argument
 	badLease uint32   `state:"unexplored: the core gets no bad arguments"` // the latest acquire's lease, if too long
@@ -440,6 +442,9 @@ func (w *workload) release(v *caller, part int, f fault.Fault) {
 	// As in client.Do, the caller's last release keeps the promise. Other releases may precede it or run beside it.
 	in.Promised = v.promised && f != fault.JoinRelease && !v.willRepeat
 	e.Promised = in.Promised
+	if in.Promised {
+		v.keeping = 1 << part
+	}
 
 	// An event can record only one fault, so DoneContext applies only to regular releases.
 	if f == fault.None && !w.recovery.inProgress() && w.draws(fault.DoneContext) {
@@ -485,10 +490,13 @@ func (w *workload) joinOrCancel(v *caller) {
 	w.release(v, part, fault.JoinRelease)
 }
 
-// cancelRelease cancels one of v's pending releases at random.
+// cancelRelease cancels one of v's pending releases at random. It does nothing if it draws the release that keeps a
+// promise, because client.Do makes that release without a context.
 func (w *workload) cancelRelease(v *caller) {
 	part := w.chooseWhere("caller.which-release", trace.NumParts, v.isOpenRelease)
-	w.cancel(v, part, fault.CancelRelease)
+	if v.keeping != 1<<part {
+		w.cancel(v, part, fault.CancelRelease)
+	}
 }
 
 // completed handles a call result from client c. It emits OutcomeReached and lets the caller proceed. We emit the event
@@ -509,6 +517,7 @@ func (w *workload) completed(c int, result *adapter.Effect) {
 	}
 
 	v.open &^= 1 << part
+	v.keeping &= v.open
 	v.returned |= 1 << part
 	if callFailed(result.Outcome) {
 		w.noteFailedKey(v)
@@ -701,7 +710,7 @@ func (w *workload) crashed(c int) {
 		v := w.of(c, k)
 		v.returned, v.keeps = 0, false // The restarted process knows nothing about earlier calls and grants.
 		if v.isInRound() {
-			v.open = 0
+			v.open, v.keeping = 0, 0
 			v.willRepeat = false
 			w.endRound(v, w.p.Workload.Think)
 		}
@@ -801,7 +810,7 @@ func (w *workload) encode(e *encoder) {
 	}
 	for i := range w.all {
 		v := &w.all[i]
-		e.Uint(uint64(v.state), uint64(v.left), uint64(v.open), uint64(v.joins), uint64(v.unsent))
+		e.Uint(uint64(v.state), uint64(v.left), uint64(v.open), uint64(v.keeping), uint64(v.joins), uint64(v.unsent))
 		e.Bool(v.willRepeat, v.repeating, v.promised && v.isInRound())
 		if v.state != finished && w.enabled(fault.LateCancel) {
 			e.Uint(uint64(v.returned))

@@ -67,7 +67,7 @@ var Scopes = [...]Scenario{
 		About: "Up to three calls share the release of one grant, and they are cancelled at any stage."},
 	{Name: "full-tables", draw: fullTables,
 		Goal:  Goal{indeterminate, refusedAsFull},
-		About: "Two callers share a client that has capacity for one acquire, one held grant and one other release."},
+		About: "Two callers share a client that has capacity for one acquire and one held grant."},
 	{Name: "orphan", draw: orphan,
 		Goal:  Goal{queued, indeterminate, orphanReleased},
 		About: "A queued acquire is granted after its caller's deadline, and the release is interrupted or times out."},
@@ -85,7 +85,7 @@ var Scopes = [...]Scenario{
 		About: "A client with two callers and capacity for one orphan is closed at any moment; one connection reset."},
 	{Name: "drain", draw: drain,
 		Goal:  Goal{promised, closeCalled, injected(fault.BlackHole), dialed, released, closed},
-		About: "Close has a deadline; a promised release may be late, cancelled, repeated or sent to a silent node."},
+		About: "Close has a deadline; a promised release may be late, follow a cancelled one, or go to a silent node."},
 
 	{Name: "four-faults-large", Large: true, draw: fourFaultsLarge, Goal: allFourFaults,
 		About: "Like four-faults, but with two clients, and the leader changes only after the first second."},
@@ -137,7 +137,6 @@ func bounded(p *builder, callers int) {
 	p.Net.Conns = 1
 
 	p.Core.MaxAcquires = 4
-	p.Core.MaxReleases = 4
 	p.Core.MaxLane = 2
 	p.Core.MaxHeld = 4
 	p.Core.MaxClosing = 1
@@ -388,7 +387,6 @@ func pileUp(p *builder) {
 func releases(p *builder) {
 	bounded(p, 1)
 	quickRedial(p)
-	p.Core.MaxReleases = 2 // A third call fits only the first time, when one call uses the held grant's capacity.
 	p.Workload.JoinsMax = 2
 	p.Net.Cuts = 2
 	p.Rates[fault.JoinRelease] = enabled
@@ -402,7 +400,6 @@ func fullTables(p *builder) {
 	p.keys = 2
 	p.Core.MaxAcquires = 1
 	p.Core.MaxHeld = 1
-	p.Core.MaxReleases = 1
 	p.Workload.Think = window(0, 2200*ms) // ends before or after the other caller's lease
 	p.Server.HoldReply = exactly(100 * ms)
 	once(p, fault.Deadline, fault.HoldReply, fault.ReleaseAgain, fault.Forget)

@@ -82,13 +82,14 @@ func (p *process) drawCloseDeadline() (_ context.Context, wait time.Duration, _ 
 //
 // The client needs a few short timers to end its connections, and the simulator can fire each of them late. We
 // therefore measure the excess with a longer chain of timers, which are just as late. We start over whenever the
-// client is held up by a connection's Close or by a preemption, which can delay even the start of the grace period.
+// client is held up by a connection's Close or by a preemption, which can delay even the start of the grace period. We
+// also start over while its queue may be moving; checkShutdown bounds that wait.
 func (p *process) limitClose() (stop func()) {
 	const tick, ticksMax = 50 * time.Millisecond, 10
 	var timer *time.Timer
 	ticks, last, stopped := 0, time.Now(), false
 	timer = time.AfterFunc(p.closeWait, func() {
-		heldUp := p.wasDelayedSince(last) || p.monitor.streamsClosing > 0
+		heldUp := p.wasDelayedSince(last) || p.monitor.streamsClosing > 0 || !p.monitor.shutdown.movedAt.Before(last)
 		last = time.Now()
 		switch {
 		case stopped: // The timer had already fired when stop was called.
@@ -116,11 +117,13 @@ func (p *process) closeWith(ctx context.Context) error {
 	// Several calls to Close can overlap, so number them to identify each one in failure reports.
 	p.closes++
 	which := p.closes
-	wasDone := ctx.Err() != nil // Close must then ignore ctx.
+	wasDone := isOver(ctx) // Close must then ignore ctx.
 	isLate := p.expectBy(ctx)
 	p.monitor.shutdown.callers = append(p.monitor.shutdown.callers, closeCaller{ctx, wasDone})
 	err := p.client.Close(ctx)
-	if isLate() && !wasDone {
+	deadline, ok := ctx.Deadline()
+	mayHaveBeenDone := ok && p.wasDelayedSince(deadline) // A preemption can delay Close's look at ctx.
+	if isLate() && !wasDone && !mayHaveBeenDone {
 		p.fail("Close keeps waiting after its context is done", which)
 	}
 	if wasDone || ctx.Err() == nil || !errors.Is(err, ctx.Err()) {

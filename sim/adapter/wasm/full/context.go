@@ -44,6 +44,12 @@ func (c *callContext) Err() error {
 	return err
 }
 
+// isOver reports whether ctx is done or past its deadline.
+func isOver(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ctx.Err() != nil || ok && !time.Now().Before(deadline)
+}
+
 // end cancels c or lets it expire, unless it is already done.
 func (p *process) end(c *callContext) {
 	if c.Err() == nil {

@@ -237,7 +237,7 @@ func (g *grant) releaseDirectly(ctx context.Context, w *watch) (ending client.En
 	base.expires = g.oneIn("expiring", 2) // The workload gives no deadline to a release.
 	ctx = s.attach(base, "release")
 
-	wasDone := ctx.Err() != nil
+	wasDone := isOver(ctx)
 	isLate := g.expectBy(ctx)
 	var err error
 	returned := false
@@ -269,7 +269,10 @@ func (g *grant) releaseDirectly(ctx context.Context, w *watch) (ending client.En
 	switch {
 	case g.traced && s.err != err:
 		g.fail("Release returns another error than Options.Trace got", err, s.err)
-	case w.result.Kind == demux.EffectComplete, errors.Is(err, client.ErrClosed): // The context was not the reason.
+	case errors.Is(err, client.ErrClosed):
+	case w.result.Kind != demux.EffectComplete:
+		g.fail("Release returns while the core still has its call", err)
+	case w.cancelled < w.calls: // The context may not have been the reason.
 	case wasDone || ctx.Err() == nil:
 		g.fail("Release gives up although its context did not end during the call", err)
 	default:

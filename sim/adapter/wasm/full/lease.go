@@ -40,6 +40,9 @@ func (a *acquire) beginLease(g *grant, inner context.Context) *leaseCheck {
 			fmt.Sprintf("the lease is %v, and the deadline is in %v (set: %t); expected %v to %v",
 				g.Lease(), time.Until(k.deadline), ok, time.Until(least), time.Until(most)))
 	}
+	if stop := g.Deadline(); stop.Before(k.stopLeast) || stop.After(k.stopMost) || stop.Before(k.deadline) {
+		a.fail("Grant.Deadline is not when Do stops its function", fmt.Sprint("it is in ", time.Until(stop)))
+	}
 	k.checkContext()
 	return k
 }

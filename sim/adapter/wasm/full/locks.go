@@ -80,8 +80,8 @@ func (l *ledger) grant(s *step, id grantID, lease uint32, promised bool) {
 		k.promises++
 	}
 
-	// Releases count toward MaxHeld too. Which grant goes untracked is up to the client.
-	if s.before.Held+s.before.Releases+countGrants(s.effects) > l.options.MaxHeld {
+	// Which grant goes untracked is up to the client.
+	if s.before.Held+countGrants(s.effects) > l.options.MaxHeld {
 		l.untracked = l.grants
 	}
 }
@@ -125,7 +125,7 @@ func (l *ledger) replyTo(id grantID) *demux.Effect {
 	return nil
 }
 
-// drop records that a release was rejected or given up. If Close was to finish it, it counts even after its lease.
+// drop records that a release was given up. If Close was to finish it, it counts even after its lease.
 func (l *ledger) drop(s *step, id grantID) {
 	k := l.lock(id)
 	if s.closing {

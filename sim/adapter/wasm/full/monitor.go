@@ -42,7 +42,7 @@ type monitor struct {
 	calls    map[tag]*acquire        // the workload's acquires in progress
 	acquires map[demux.OpID]*acquire // the calls whose attempts are pending in the core
 	watched  []*watch                // one for each workload release and each Do that holds a lock
-	releases map[demux.OpID]grantID  // grants whose releases are pending in the core
+	releases map[demux.OpID]release  // the release calls that are pending in the core
 	granted  map[grantID]bool        // grants given to callers that have not yet received a release reply
 
 	opened   bool // a connection has opened
@@ -66,11 +66,19 @@ type grantID struct {
 	token uint64
 }
 
+// A release is a call that releases the given grant.
+type release struct {
+	grant    grantID
+	promised bool
+}
+
 // A watch records what the core does with the releases of the given grant.
 type watch struct {
 	grant     grantID
 	onRequest func()       // called when a release reaches the core; may be nil
 	result    demux.Effect // the most recent result of a call; zero if none has completed
+
+	calls, cancelled int // the number of calls that have completed, and how many of those were cancelled
 
 	firstReply, lastReply time.Time // when a release first and last got a reply, even after its call
 }
@@ -79,6 +87,10 @@ type watch struct {
 func (w *watch) record(e *demux.Effect) {
 	if e.Kind == demux.EffectComplete {
 		w.result = *e
+		w.calls++
+	}
+	if e.Kind == demux.EffectComplete && e.Cause == demux.CauseCancelled {
+		w.cancelled++
 	}
 	if endsGrant(e.Outcome) {
 		w.lastReply = time.Now()
@@ -108,7 +120,7 @@ func newMonitor(env *guest.Env, options *demux.Options) *monitor {
 		pieceMax: math.MaxInt,
 		calls:    map[tag]*acquire{},
 		acquires: map[demux.OpID]*acquire{},
-		releases: map[demux.OpID]grantID{},
+		releases: map[demux.OpID]release{},
 		granted:  map[grantID]bool{},
 	}
 	m.alarm = time.AfterFunc(0, func() {
@@ -192,8 +204,8 @@ func (m *monitor) checkInput(s *step) string {
 	case demux.InputRelease:
 		m.beginRelease(s, grantID{in.Key, in.Token})
 	case demux.InputCancel:
-		if _, isRelease := m.releases[in.Op]; isRelease {
-			return "a release is aborted instead of continuing in the background"
+		if m.releases[in.Op].promised {
+			return "the release that Do makes is cancelled"
 		}
 	}
 	return ""
@@ -254,8 +266,8 @@ func (m *monitor) noteEffect(s *step, e *demux.Effect) {
 		if a := m.acquires[e.Op]; a != nil {
 			m.endAcquire(s, a, e)
 		}
-		if id, ok := m.releases[e.Op]; ok {
-			m.endRelease(s, id, e)
+		if r, ok := m.releases[e.Op]; ok {
+			m.endRelease(s, r.grant, e)
 		}
 		delete(m.acquires, e.Op)
 		delete(m.releases, e.Op)
@@ -279,7 +291,7 @@ func (m *monitor) beginRelease(s *step, id grantID) {
 	if reply := m.ledger.replyTo(id); reply != nil {
 		m.fail("a release is sent again after its reply", id, reply.Outcome)
 	}
-	m.releases[s.in.Op] = id
+	m.releases[s.in.Op] = release{id, s.in.Promised}
 	for _, w := range m.watched {
 		if w.grant == id && w.onRequest != nil {
 			w.onRequest()
@@ -311,7 +323,7 @@ func (m *monitor) endRelease(s *step, id grantID, e *demux.Effect) {
 		m.ledger.answer(s, id, e)
 	case e.GoesOn(), e.Kind == demux.EffectComplete && e.Op == s.refused:
 	case e.Cause == demux.CauseFull:
-		m.ledger.drop(s, id)
+		m.fail("a release is refused for lack of capacity", id)
 	default:
 		m.dropRelease(s, id)
 	}

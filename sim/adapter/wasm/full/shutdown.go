@@ -18,6 +18,9 @@ type shutdown struct {
 	began, completed bool
 	graceEnd         demux.Time // when Close stops waiting for acquires, and for grants from Acquire
 	limit            demux.Time // when Close stops waiting for releases and for Do
+	queueLimit       demux.Time // when Close stops waiting for a moving queue
+	queueEnds        demux.Time // the latest time until which the replies so far let it wait for that queue
+	movedAt          time.Time  // when queueEnds was last set
 	abandoned        bool       // the core has completed it with a nonzero Effect.Unreleased
 }
 
@@ -31,7 +34,7 @@ type closeCaller struct {
 func (c closeCaller) mayPass(left time.Duration, isSet bool) bool {
 	deadline, ok := c.ctx.Deadline()
 	if !isSet {
-		return !ok || c.ctx.Err() != nil
+		return !ok || isOver(c.ctx)
 	}
 	return ok && !c.wasDone && left == time.Until(deadline)
 }
@@ -47,6 +50,10 @@ func (m *monitor) beginShutdown(s *step) {
 	d.began, s.closing = true, true
 	d.graceEnd = s.now + demux.Time(m.options.CloseGrace)
 	d.limit = s.now + demux.Time(closeWait(m.options, left))
+	d.queueLimit = d.limit
+	if s.in.Deadline == 0 {
+		d.queueLimit = s.now + demux.Time(m.options.ConnectTimeout)
+	}
 	d.onBegin()
 
 	isSource := func(c closeCaller) bool { return c.mayPass(left, s.in.Deadline != 0) }
@@ -69,16 +76,25 @@ func (m *monitor) checkShutdown(s *step) {
 		return
 	}
 
+	// Any reply may have been a late grant. The policy checks know which replies count, and bound the wait exactly.
+	if d := &m.shutdown; s.in.Kind == demux.InputReceived && m.sizes.Acquires+m.sizes.Lane > 0 {
+		d.queueEnds, d.movedAt = min(s.now+demux.Time(m.options.CloseGrace/3), d.queueLimit), time.Now()
+	}
+
 	// A core that has stopped waiting needs no timer while its last connections end.
 	mayHaveStopped := len(m.conns) > 0 && (m.latest.closed || m.latest.ended)
-	if until := m.waitsUntil(s.now); m.deadline > until && !mayHaveStopped {
+	until := m.waitsUntil(s.now)
+	if m.sizes.Acquires+m.sizes.Lane > 0 {
+		until = max(until, m.shutdown.queueEnds)
+	}
+	if m.deadline > until && !mayHaveStopped {
 		m.fail("Close waits for longer than it may", m.sizes,
 			fmt.Sprintf("it must stop in %v, but its timer fires in %v",
 				time.Duration(until-s.now), time.Duration(m.deadline-s.now)))
 	}
 }
 
-// waitsUntil returns when Close must stop waiting if nothing else happens.
+// waitsUntil returns when Close must stop waiting if nothing else happens, unless its queue is moving.
 func (m *monitor) waitsUntil(now demux.Time) demux.Time {
 	d, sizes, until := &m.shutdown, m.sizes, now
 	if sizes.Releases+sizes.Background+sizes.Lane > 0 {
@@ -100,10 +116,8 @@ func (m *monitor) waitsUntil(now demux.Time) demux.Time {
 func (m *monitor) dropRelease(s *step, id grantID) {
 	m.ledger.drop(s, id)
 
-	o := m.options
-	isFull := m.sizes.Background >= o.MaxHeld+o.MaxReleases
-	mayHaveExpired := s.now-m.ledger.lock(id).asked >= demux.Time(o.LaneTimeout)
-	if s.closing && s.now < m.shutdown.limit && !isFull && !mayHaveExpired {
+	mayHaveExpired := s.now-m.ledger.lock(id).asked >= demux.Time(m.options.LaneTimeout)
+	if s.closing && s.now < m.shutdown.limit && !mayHaveExpired {
 		m.fail("Close gives up a release too soon", id,
 			fmt.Sprint("time left: ", time.Duration(m.shutdown.limit-s.now)))
 	}

@@ -178,6 +178,8 @@ func (x *causeIndex) causes(e *trace.Event, c *Connection, sent int) []int {
 		return []int{x.get(tokenCommit, trace.None, e.Token), reordered}
 	case trace.GrantOrphaned:
 		return []int{cmp.Or(x.inStep(x.get(tokenReply, e.Client, e.Token)), x.inStep(x.lastReply))}
+	case trace.ReleaseEnded:
+		return []int{cmp.Or(x.inStep(x.get(tokenReply, e.Client, e.Token)), x.stepInput)}
 	case trace.ProcessResumed, trace.NodeRestarted:
 		return []int{x.get(lastPause, e.Client, uint64(e.Node+1))}
 	case trace.LeaderChanged, trace.NodeSteppedDown:
@@ -316,7 +318,7 @@ func (x *causeIndex) recordReply(e *trace.Event, n int) {
 func isEffect(kind trace.Kind) bool {
 	switch kind {
 	case trace.FrameSent, trace.FrameUnsent, trace.OutcomeReached, trace.DialStarted, trace.FrameWritten,
-		trace.WriteStarted, trace.ConnClosed, trace.GrantOrphaned:
+		trace.WriteStarted, trace.ConnClosed, trace.ReleaseEnded, trace.GrantOrphaned:
 		return true
 	}
 	return false
