@@ -127,6 +127,9 @@ func newProgram(seed uint64) *program {
 			pick(p, p.serve, p.serve, p.runBatches, p.runJobs, p.runJobs, p.lead, p.pileUp)(c, moment(3*s))
 		}
 	}
+	if len(p.processes) > 1 && p.oneIn(3) {
+		p.deploy(p.processes[0], p.processes[1])
+	}
 	return p
 }
 
@@ -254,6 +257,17 @@ func (p *program) pileUp(c *process, at time.Duration) {
 	for range pick(p, 20, 40, 100) {
 		at += p.upTo(2 * gap)
 		p.add(c, at, "hot").hangUp = at + 100*time.Millisecond
+	}
+}
+
+// deploy makes two processes take turns with a key, and shuts the first down while many of its workers are queued.
+func (p *program) deploy(leaving, staying *process) {
+	const ms, s = time.Millisecond, time.Second
+	at, job := s+p.upTo(3*s), pick(p, 20*ms, 50*ms, 100*ms)
+	leaving.closing = at + 200*ms + p.upTo(500*ms)
+	for i := range pick(p, 60, 128) {
+		u := p.add(pick(p, leaving, staying), at+time.Duration(i)*ms, "shared")
+		u.options.Wait, u.work = time.Minute, job/2+p.upTo(job)
 	}
 }
 

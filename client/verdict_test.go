@@ -16,7 +16,8 @@ const (
 	pileSize      = 32                     // this many unanswered cancelled acquires are a pile-up
 	pileHoldsBack = 250 * time.Millisecond // how long a pile-up can delay other acquires
 	closeWaits    = time.Second
-	closeWaitsMax = 10 * time.Second // if its context has a later deadline
+	closeWaitsMax = 10 * time.Second // if its context has a later deadline, or its queue is moving
+	grantAwaited  = closeWaits / 3   // how long Close waits for the next grant of a moving queue
 	releaseGoesOn = 30 * time.Second // after the end of the lease
 )
 
@@ -246,6 +247,8 @@ func (v *verdict) judgeUnseen(k *ticket) {
 	case v.meetsOutage(at, at):
 	case !k.queued:
 		v.fail("the client hung up on the grant of a free lock", k)
+	case v.missesMoment(k, at):
+		v.fail("Close hung up on the next grant of a moving queue", k)
 	case v.isPiledUp(at):
 	case v.hangUps(k.link.opened, at) > 0 && v.hangUps(at-time.Second, at) == 0 && at < v.closing:
 		// The client withdrew acquires that were abandoned long ago. judgeAcquire notices if that hit a caller.
@@ -256,12 +259,45 @@ func (v *verdict) judgeUnseen(k *ticket) {
 	}
 }
 
+// lastLateGrant returns when the process last read a grant that matches and that no caller received, during Close and
+// no later than the given time. It returns -never if there was none.
+func (v *verdict) lastLateGrant(by time.Duration, matches func(*ticket) bool) time.Duration {
+	last := -never
+	for _, k := range v.grants {
+		read := k.answered + v.delay
+		if k.link.client == v.id && v.holders[k.token] == nil && v.closing <= read && read <= by && matches(k) {
+			last = max(last, read)
+		}
+	}
+	return last
+}
+
+// closeLimit returns the time beyond which no queue can keep Close waiting.
+func (v *verdict) closeLimit() time.Duration {
+	if v.patience == 0 {
+		return v.closing + closeWaitsMax
+	}
+	return v.closing + min(v.patience-grantAwaited, closeWaitsMax)
+}
+
+// missesMoment reports whether Close, which lost k's grant by closing at the given time, had just seen k's queue move
+// and still did not close at the safest moment: when its latest release had passed the lock on. With several moving
+// queues, no moment is safe for all.
+func (v *verdict) missesMoment(k *ticket, at time.Duration) bool {
+	previous := v.lastLateGrant(at-1, func(other *ticket) bool { return other.key == k.key })
+	safest := previous + 2*v.delay // when the reply to the previous grant's release arrives
+	isOnlyQueue := v.lastLateGrant(at, func(other *ticket) bool { return other.key != k.key }) < previous
+	isSafest := safest < at && at <= safest+time.Millisecond
+	return isOnlyQueue && !isSafest && at < min(previous+grantAwaited, v.closeLimit())
+}
+
 func (v *verdict) judgeClose(locks []*ticket) {
 	if v.closeErr != nil && !errors.Is(v.closeErr, client.ErrUnreleased) {
 		v.fail("Close did not say whether it left a lock held", v.closeErr)
 	}
 
-	needed, isLeft := v.closing+closeWaits, false
+	lastGrant := v.lastLateGrant(v.closed, func(*ticket) bool { return true })
+	needed, isLeft := max(v.closing+closeWaits, lastGrant+grantAwaited), false
 	for _, k := range locks {
 		if v.isUnseen(k) {
 			isLeft = isLeft || k.answered+v.delay == v.closed // The client may have read it at the last instant.
