@@ -60,7 +60,8 @@
 //   - policy: the mutant changes only behavior that the protocol leaves up to the client
 //
 // The label "legal" marks a change that the contract allows. These legal variants, defined in
-// builtin/rules/legal.txtar, guard against false alarms: each must pass a sweep with policy checks disabled.
+// builtin/rules/legal.txtar, guard against false alarms: each must pass a sweep, without the policy checks unless its
+// "checks" field names them.
 //
 // The exit status is 0 if every mutant has the expected outcome, 1 if any does not, 2 if an argument is invalid or a
 // mutant cannot be run, 3 if no mutant is selected, and 130 after a signal.

@@ -43,7 +43,7 @@ type mutant struct {
 	client    string      // client to sweep
 	scenario  string      // scenario to sweep; empty selects the default
 	scope     string      // scope to model-check; may be empty
-	checks    spec.Checks // if nonzero, these checks alone must also kill the mutant in its scope
+	checks    spec.Checks // if nonzero, these checks alone must kill the mutant in its scope, or pass a legal one
 	skipSweep bool        // run only the tests
 	tests     []string    // packages to test if no sweep kills the mutant
 

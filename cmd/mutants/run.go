@@ -193,8 +193,8 @@ func (p *program) trySweeps(ctx context.Context, mutated *program, id int, r *re
 	if o.checks != nil {
 		j.Checks = *o.checks
 		j.ChecksOnly = true
-	} else if r.label == labelLegal { // Legal variants may deviate from our policy, so do not check it.
-		j.Checks = spec.CheckLinearizability | spec.CheckContract
+	} else if r.label == labelLegal { // Most legal variants deviate from our policy.
+		j.Checks = cmp.Or(r.checks, spec.CheckLinearizability|spec.CheckContract)
 	}
 
 	var seeds, cpu []float64
