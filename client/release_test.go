@@ -12,6 +12,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/clienttest"
+	"ticketing/sim/simtest/long"
 )
 
 // releaseInVain calls Release, which must return while its request goes on.
@@ -144,7 +145,7 @@ func hold(c *client.Client, n int, check func(client.Ending, error)) (finish fun
 // No release is refused, even if far more holders than MaxHeld finish together (rule own-capacity).
 func TestAllHoldersRelease(t *testing.T) {
 	withDefaults(t, 1, func(t *testing.T, s *clienttest.Server, c *client.Client) {
-		finish := hold(c, 2*defaults.MaxHeld, func(ending client.Ending, _ error) {
+		finish := hold(c, long.N(2*defaults.MaxHeld, 100_000), func(ending client.Ending, _ error) {
 			if ending != client.Released {
 				t.Error(ending)
 			}
