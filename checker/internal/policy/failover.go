@@ -12,8 +12,11 @@ import (
 // timeout is a third of CloseGrace, or twice what the latest successful dial took if that is longer.
 type failover struct {
 	waitsSince facts.Moment // when a release was last called during Close while no other was waiting
-	dial       pause        // bounds what the latest successful dial took on the core's clock
+	dial       timeRange    // bounds what the latest successful dial took on the core's clock
 }
+
+// A timeRange bounds a duration that the trace does not show exactly.
+type timeRange struct{ least, most trace.Time }
 
 // observe processes the current event. It must run before lane.observe.
 func (k *failover) observe(v View, l *lane) {
@@ -21,17 +24,17 @@ func (k *failover) observe(v View, l *lane) {
 	case e.Kind == trace.ReleaseCalled && v.Shutdown.Called && !mayAwaitRelease(v, l):
 		k.waitsSince = v.Now()
 	case e.Kind == trace.ConnOpened && conn != nil && !conn.Down:
-		took := pause{v.Running - conn.DialedAt.Running, v.Highest - conn.DialedAt.Reading}
+		took := timeRange{v.Running - conn.DialedAt.Running, v.Highest - conn.DialedAt.Reading}
 		if v.IsTimerDue() { // The core may give up the dial before it learns of the success.
-			took = pause{min(took.least, k.dial.least), max(took.most, k.dial.most)}
+			took = timeRange{min(took.least, k.dial.least), max(took.most, k.dial.most)}
 		}
 		k.dial = took
 	}
 }
 
 // timeout bounds how long Close waits for a silent node.
-func (k *failover) timeout(o *demux.Options) pause {
-	return pause{max(closeStall(o), 2*k.dial.least), max(closeStall(o), 2*k.dial.most)}
+func (k *failover) timeout(o *demux.Options) timeRange {
+	return timeRange{max(closeStall(o), 2*k.dial.least), max(closeStall(o), 2*k.dial.most)}
 }
 
 // timeoutText names one of the bounds that failover.timeout returns.

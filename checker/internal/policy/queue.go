@@ -9,9 +9,9 @@ import (
 )
 
 // queue bounds how long Close waits for the next grant to one of its abandoned acquires (rule shut-down). Such a grant
-// makes Close wait for a third of CloseGrace, and the reply to a release for a moment. The reply to an orphan's
-// release leaves only that moment, if Close has nothing else to wait for. Only those acquires and orphans get the extra
-// time.
+// makes Close wait for a third of CloseGrace, and the reply to a release for the much shorter followUp. If Close has
+// nothing else to wait for, the reply to an orphan's release cuts the wait down to followUp. Only those acquires and
+// their orphans get the extra time.
 type queue struct {
 	earliest, latest facts.Moment // the wait ends between these two
 
@@ -51,8 +51,8 @@ func (k *queue) noteReleased(v View, l *lane, p *promises) {
 		}
 	}
 
-	// The moment is usually shorter than a timer's tolerance, so earliest has none here. Otherwise we would take the
-	// wait for over before the grant that follows in the same read.
+	// followUp is usually shorter than a timer's tolerance, so we allow no tolerance here. Otherwise the wait would
+	// count as over even before a grant that follows in the same read.
 	end := v.Now().Add(followUp(v.Options))
 	k.latest = facts.Later(k.latest, end)
 	if mustRead(v, v.Conn) {

@@ -22,7 +22,7 @@
 //	trace.go      the Trace hook sees each request begin and end
 //	stats.go      Stats returns a consistent snapshot
 //	close.go      Close ends on time, returns the core's result and leaves nothing behind
-//	shutdown.go   Close waits for locks and releases for as long as CloseGrace and its deadline allow, and no longer
+//	shutdown.go   Close waits for locks, releases and a moving queue for as long as it may, and no longer
 //	locks.go      Close reports every lock that it leaves held and no other, even after twins
 //	tls.go        the client accepts a node's certificate if and only if it is valid for that node
 //
