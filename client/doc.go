@@ -41,7 +41,7 @@
 //	Acquire, worst case        max(wait, ConnectTimeout) + 1s + Grace + ReplyStall, or ctx's deadline if earlier
 //	Release                    ConnectTimeout + Grace + ReplyStall (ReplyStallMax if other replies keep arriving)
 //	Do                         Acquire + the function + Release
-//	Close                      CloseGrace; up to ConnectTimeout with a later deadline, or to pick its moment
+//	Close                      CloseGrace; ConnectTimeout with a later deadline, or while its queue is moving
 //
 // For an acquire, Grace is extended by 0.1% of the wait. A transport that is slow to abort a write adds up to 50ms.
 //

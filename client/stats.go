@@ -16,7 +16,7 @@ type Stats struct {
 	Granted       uint64 // acquires that were granted
 	TimedOut      uint64 // acquires whose wait expired while the lock was held
 	Busy          uint64 // acquires that the service rejected as busy
-	Released      uint64 // release calls that freed a lock
+	Released      uint64 // release calls that freed a lock before they returned
 	NotFound      uint64 // release calls for a grant that had already ended
 	NotSent       uint64 // requests that failed before any byte was sent
 	Indeterminate uint64 // calls that got no reply to a request that may have been sent, or may still be

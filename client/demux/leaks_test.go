@@ -39,6 +39,7 @@ func TestFindLeakNamesCorruption(t *testing.T) {
 		"in the table twice":        func(m *Machine) { m.pending.arm(m.pending.add(releases, "k", 1), 0) },
 		"pending.background":        func(m *Machine) { m.pending.background++ },
 		"MaxAcquires":               func(m *Machine) { m.opts.MaxAcquires = m.pending.all.len(acquires) - 1 },
+		"cancelledByKey":            func(m *Machine) { m.cancelledByKey["k"] = 0 },
 		"MaxLane":                   func(m *Machine) { m.opts.MaxLane = -1 },
 	} {
 		m := busy()
