@@ -2,8 +2,10 @@ package client_test
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +14,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/clienttest"
+	"ticketing/client/demux"
 	"ticketing/sim/simtest/long"
 )
 
@@ -48,6 +51,33 @@ func TestReleaseAgainReturnsResult(t *testing.T) {
 			require.NoError(t, c.Close(background))
 		})
 	}
+}
+
+// A grant knows its ending as soon as the reply arrives, even if the caller that waits for it has yet to run.
+func TestReleaseAgainWhileFirstCallerIsPaused(t *testing.T) {
+	var isSlow atomic.Bool
+	hooks := clienttest.Hooks{
+		Step: func(_ *demux.Machine, _ demux.Time, _ *demux.Input, effects []demux.Effect) {
+			if slices.ContainsFunc(effects, func(e demux.Effect) bool { return e.Outcome == demux.Released }) {
+				isSlow.Store(true)
+			}
+		},
+		Pause: func() {
+			if isSlow.Load() {
+				time.Sleep(time.Second)
+			}
+		},
+	}
+	inBubble(t, hooks.Set, func(t *testing.T, s *clienttest.Server, c *client.Client) {
+		g := acquire(t, c, "key")
+		go g.Release(background)
+		synctest.Wait()
+		isSlow.Store(false)
+
+		release(t, g, client.Released)
+		time.Sleep(2 * time.Second)
+		require.Zero(t, s.Status().NotFound, "the release was sent twice")
+	})
 }
 
 // Two calls that share one request are not a retry, so its N shows that the lease expired (rule resent-n).
