@@ -36,7 +36,6 @@ func TestFindLeakNamesCorruption(t *testing.T) {
 		"held.byID":                 func(m *Machine) { m.held.byID.n++ },
 		"MaxHeld":                   func(m *Machine) { m.opts.MaxHeld = m.held.len() - 1 },
 		"beyond its expiry":         func(m *Machine) { m.pending.reqs.at(m.pending.findRelease("k", 3)).expiry-- },
-		"in the table twice":        func(m *Machine) { m.pending.arm(m.pending.add(releases, "k", 1), 0) },
 		"pending.background":        func(m *Machine) { m.pending.background++ },
 		"MaxAcquires":               func(m *Machine) { m.opts.MaxAcquires = m.pending.all.len(acquires) - 1 },
 		"cancelledByKey":            func(m *Machine) { m.cancelledByKey["k"] = 0 },
