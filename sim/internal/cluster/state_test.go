@@ -11,6 +11,7 @@ import (
 	"ticketing/sim/internal/cluster"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/simtest/seedtest"
 )
 
 // collectTrace collects the text of all of c's subsequent events.
@@ -49,4 +50,32 @@ func TestCloneRunsIdentically(t *testing.T) {
 			require.Equal(t, *want, *got)
 		}
 	}
+}
+
+// The encoding forgets connections that have ended, so a connection's number must not count them either.
+func TestCanonicalConnForgetsEarlierDials(t *testing.T) {
+	c := cluster.New(core.Default)
+	s, _ := scenario.Find("leader-storm")
+	seedtest.Find(t, 100, "opens a connection after the first has ended", func(seed uint64) bool {
+		var opened trace.Event
+		c.SetTrace(func(e *trace.Event) {
+			if e.Kind == trace.ConnOpened && e.Conn == 2 {
+				opened = *e
+			}
+		})
+
+		var src choice.Seeded
+		src.Reset(seed)
+		p := s.Draw(&src, core.Default, short)
+		for c.Reset(&p, &src); opened.Conn == 0 && c.Step(); {
+		}
+
+		first, _ := c.CanonicalConn(opened.Client, 1)
+		second, _ := c.CanonicalConn(opened.Client, 2)
+		if opened.Conn == 0 || first != 0 {
+			return false
+		}
+		require.EqualValues(t, 1, second)
+		return true
+	})
 }

@@ -41,8 +41,7 @@ var (
 var bothFingerprints = []spec.Checks{0, spec.CheckInvariants}
 
 func TestRevisitedStatesHaveEqualSuccessors(t *testing.T) {
-	// In these two, a client writes a release after various numbers of leader checks and of dials, which its state
-	// forgets.
+	// Two scopes that are small enough for the long form to search completely.
 	for _, name := range []string{"overdue", "handshake"} {
 		newAudit(t, core.Default, scopeParams(t, name), 0).search(long.N(1500, math.MaxInt))
 	}
