@@ -52,7 +52,7 @@ func (p *pending) rebuild() {
 	for from := range old.all.slots {
 		r := *old.reqs.at(from)
 		timer, firstCall := old.timers[r.timer-1], r.firstCall
-		r.timer, r.firstCall, r.lastCall = 0, 0, 0
+		r.timer, r.firstCall = 0, 0
 
 		slot := p.insert(r)
 		p.arm(slot, timer.at)
