@@ -86,6 +86,7 @@ func TestReleaseAgainReportsLost(t *testing.T) {
 		g := acquire(t, c, "key")
 		time.Sleep(2 * minute.Lease)
 		s.SetLeader(-1)
+		synctest.Wait() // Otherwise the release may be written before the client sees its connection end.
 		releaseInVain(t, g)
 		s.SetLeader(0)
 		release(t, g, client.Lost)
