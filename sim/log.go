@@ -26,13 +26,13 @@ type Log struct {
 
 // logOf builds the [Result.Log] for res.
 func (r *Runner) logOf(res *Result) *Log {
-	if res.Verdict != Violation || !r.cluster.HasClientLogs() {
+	if res.Verdict != Violation || !r.cluster.ClientLogs().Exist() {
 		return nil
 	}
 
 	log := &Log{Clients: r.clientsOf(res.Failure)}
 	if !res.Failure.QuotesLog {
-		log.Lines = r.cluster.ClientLog(log.Clients, res.Step, logLinesMax)
+		log.Lines = r.cluster.ClientLogs().Last(log.Clients, res.Step, logLinesMax)
 	}
 	return log
 }

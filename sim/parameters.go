@@ -11,12 +11,12 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/scenario"
 )
 
 // headerOf returns the trace header for a run with parameters p.
-func headerOf(p cluster.Params, a *adapter.Adapter) *trace.Header {
+func headerOf(p config.Params, a *adapter.Adapter) *trace.Header {
 	if !a.Tuned {
 		p.Tuning = nil // This client ignores tuning options.
 	}
@@ -58,7 +58,7 @@ func optionsBeyond(o, base demux.Options) (names []string) {
 // listParameters lists the fields of params by group. Each nested struct forms a group, and the remaining fields form
 // the "cluster" group. It omits strings such as keys and addresses. It also omits zero values, which mean "off" or
 // "default".
-func listParameters(params cluster.Params) []trace.Parameter {
+func listParameters(params config.Params) []trace.Parameter {
 	var general, grouped []trace.Parameter
 	for field, v := range reflect.ValueOf(params).Fields() {
 		if v.Kind() == reflect.Interface && !v.IsNil() {
@@ -81,7 +81,7 @@ func listParameters(params cluster.Params) []trace.Parameter {
 //
 //   - Variants of another fault, which have no rate of their own.
 //   - Faults that are enabled by default. These occur only as a result of another fault or of a network limit.
-func listFaults(p *cluster.Params) (list []trace.Parameter) {
+func listFaults(p *config.Params) (list []trace.Parameter) {
 	for f := range fault.All {
 		if row := f.Row(); p.Rates[f] == 0 || row.Family != fault.None || row.Default != 0 {
 			continue
@@ -111,9 +111,9 @@ func appendField(
 
 	p := trace.Parameter{Group: group, Name: prefix + f.Name}
 	switch value := v.Interface().(type) {
-	case cluster.Rates, cluster.Budgets: // see listFaults
+	case config.Rates, config.Budgets: // see listFaults
 		return list
-	case cluster.Window:
+	case config.Window:
 		p.Value = fmt.Sprintf("%v..%v", value.Min, value.Max)
 	case demux.Backoff:
 		p.Value = fmt.Sprintf("%v..%v", value.Base, value.Cap)

@@ -51,6 +51,16 @@ var layers = []patterns{
 	"sim/property",
 	"sim/spec",
 	"sim/summary",
+	"sim/internal/stack",
+	"sim/internal/cluster/config",
+	"sim/internal/cluster/locate",
+	"sim/internal/cluster/frames",
+	"sim/internal/cluster/env",
+	"sim/internal/cluster/servers",
+	"sim/internal/cluster/clients",
+	"sim/internal/cluster/workload",
+	"sim/internal/cluster/forger",
+	"sim/internal/cluster/nemesis",
 	"sim/internal/...",
 	"sim",
 	"sim/tool/...",
@@ -59,6 +69,12 @@ var layers = []patterns{
 	"sim/drivers/...",
 	"cmd/...",
 }
+
+// Code outside the cluster may import only the parts that describe a run.
+const (
+	cluster      patterns = "sim/internal/cluster/..."
+	clusterFront patterns = "sim/internal/cluster sim/internal/cluster/config sim/internal/cluster/locate"
+)
 
 // layerOf returns a package's index in layers, or -1 if it does not belong to a layer.
 func layerOf(path string) int {
@@ -82,6 +98,9 @@ func checkImports(r *report, p *packages.Package) {
 
 			if layer >= 0 && layerOf(path) > layer {
 				r.add(spec.Pos(), "%s must not import %s, which is in a higher layer", local(p), path)
+			}
+			if cluster.match(path) && !clusterFront.match(path) && !cluster.match(local(p)) {
+				r.add(spec.Pos(), "%s must not import %s, which is private to the cluster", local(p), path)
 			}
 			for _, rule := range rules {
 				if rule.packages.match(local(p)) && !rule.mayImport.match(path) {

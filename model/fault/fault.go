@@ -1,7 +1,7 @@
 // Package fault defines the faults that a simulation can inject.
 //
 // To add a fault, add a constant and a [Row] to table.go. Then, at the point where the fault should occur, call
-// Net.fault (in package network) or maybeInject (in package cluster) and implement the effect.
+// Net.fault (in package network) or MaybeInject (in package env) and implement the effect.
 //
 // The row determines everything else: how the fault's rate is drawn, when it may be injected, its name in traces and in
 // --faults, its coverage probe, how the sweep summary counts it, and how the checker treats it.

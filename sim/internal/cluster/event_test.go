@@ -12,6 +12,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/simtest/seedtest"
@@ -20,7 +21,7 @@ import (
 // TestEveryKindHappens checks that every kind of event occurs, has a well-formed sentence and omits the secret
 // (rule redact).
 func TestEveryKindHappens(t *testing.T) {
-	wrong := regexp.MustCompile(cluster.Secret + `|\w\(\d+\)|%!|none|(node|client|connection|caller) -|:  `)
+	wrong := regexp.MustCompile(config.Secret + `|\w\(\d+\)|%!|none|(node|client|connection|caller) -|:  `)
 	var kinds [trace.NumKinds]int
 	textsMax := long.N(300, math.MaxInt) // of each kind; checking a text takes much longer than simulating it
 	c := cluster.New(core.Default)
@@ -39,7 +40,7 @@ func TestEveryKindHappens(t *testing.T) {
 					require.Empty(t, string(e.Word)+string(e.Data))
 				}
 				if len(e.Data) > 0 {
-					require.NotContains(t, string(e.Data), cluster.Secret)
+					require.NotContains(t, string(e.Data), config.Secret)
 				}
 				if kinds[e.Kind] > textsMax {
 					return

@@ -12,6 +12,7 @@ import (
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/engine/clock"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/recorder"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/internal/statetest"
@@ -94,7 +95,7 @@ type rareSampler struct {
 }
 
 // sampleWhen runs p until reached is set, and samples that state. It calls reset before each run.
-func (r rareSampler) sampleWhen(what string, p *cluster.Params, reached *bool, reset func()) {
+func (r rareSampler) sampleWhen(what string, p *config.Params, reached *bool, reset func()) {
 	const seeds = 100_000
 	seedtest.Find(r.t, seeds, "reaches "+what, func(seed uint64) bool {
 		var src choice.Seeded
@@ -157,7 +158,7 @@ func (r rareSampler) racedGrant() {
 func (r rareSampler) overdueOrphan() {
 	orphans, _ := scenario.Find("orphans")
 	p := orphans.Draw(&choice.Replay{}, core.Default, spec.Spec{Faults: "server.hold-reply=0.25,drop=0"})
-	p.Server.HoldReply = cluster.Window{Min: 2 * clock.Second, Max: 2 * clock.Second}
+	p.Server.HoldReply = config.Window{Min: 2 * clock.Second, Max: 2 * clock.Second}
 
 	// The client sends a leader check when a reply is overdue.
 	var released, overdue bool
@@ -175,7 +176,7 @@ func (r rareSampler) overdueCheck() {
 	scope, _ := scenario.Find("orphan")
 	p := scope.Draw(&choice.Replay{}, core.Default, spec.Spec{})
 	p.Rates[fault.HoldReply] = choice.ProbOne / 2
-	p.Server.HoldReply = cluster.Window{Min: 60 * clock.Second, Max: 60 * clock.Second}
+	p.Server.HoldReply = config.Window{Min: 60 * clock.Second, Max: 60 * clock.Second}
 
 	// If a timer fires after the leader check with no reply in between, the check has timed out.
 	var requested, checking, overdue bool
@@ -197,7 +198,7 @@ func (r rareSampler) overdueCheck() {
 func (r rareSampler) givenUpRelease() {
 	orphans, _ := scenario.Find("orphans")
 	p := orphans.Draw(&choice.Replay{}, core.Default, spec.Spec{Faults: "caller.close=0.1,server.hold-reply=0.5"})
-	p.Server.HoldReply = cluster.Window{Min: 4 * clock.Second, Max: 4 * clock.Second}
+	p.Server.HoldReply = config.Window{Min: 4 * clock.Second, Max: 4 * clock.Second}
 
 	var closing, failed bool
 	r.c.SetTrace(func(e *trace.Event) {

@@ -12,19 +12,19 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/scenario"
 )
 
 // busy gives one client many callers, and so many keys that none has to wait for long. It discards the drawn
 // parameters, because a slow network or a short wait would change what the tests observe.
-func busy(p *cluster.Params) {
+func busy(p *config.Params) {
 	calm, _ := scenario.Find("calm")
 	*p = calm.Draw(&choice.Replay{}, core.Default, short)
 	p.Clients, p.Callers, p.Ops = 1, 16, 1000
 	p.Recovery = false
 	p.Keys = []string{"a", "b", "c", "d", "e", "f", "g", "h"}
-	p.Workload.Think = cluster.Window{Max: clock.Millisecond}
+	p.Workload.Think = config.Window{Max: clock.Millisecond}
 	p.Workload.Hold = p.Workload.Think
 }
 
@@ -34,7 +34,7 @@ func TestRepliesAreReordered(t *testing.T) {
 		"none": {}, "commit order": {reorder: choice.ProbOne / 2}, "held reply": {hold: choice.ProbOne / 2},
 	} {
 		var sent, answered, committed []uint64
-		playCalm(t, 1, func(p *cluster.Params) {
+		playCalm(t, 1, func(p *config.Params) {
 			busy(p)
 			p.Rates[fault.Reorder], p.Rates[fault.HoldReply] = c.reorder, c.hold
 			p.Server.HoldReply.Max = 20 * clock.Millisecond
@@ -57,7 +57,7 @@ func TestRepliesAreReordered(t *testing.T) {
 func TestHoldsSpreadOverTheirWindow(t *testing.T) {
 	var holds []clock.Time
 	granted := map[uint64]clock.Time{}
-	playCalm(t, 1, func(p *cluster.Params) {
+	playCalm(t, 1, func(p *config.Params) {
 		busy(p)
 		p.Instants = 8
 		p.Workload.Hold.Max = 4 * clock.Second
@@ -74,10 +74,10 @@ func TestHoldsSpreadOverTheirWindow(t *testing.T) {
 
 func TestFaultsComeInBursts(t *testing.T) {
 	bursts, faults, grants, inBurst := 0, 0, 1, false
-	playCalm(t, 1, func(p *cluster.Params) {
+	playCalm(t, 1, func(p *config.Params) {
 		busy(p)
 		p.Nemesis.CalmMax = 50
-		p.Nemesis.Burst = cluster.Window{Max: 100 * clock.Millisecond}
+		p.Nemesis.Burst = config.Window{Max: 100 * clock.Millisecond}
 		p.Rates[fault.DropReply] = choice.ProbOne / 16
 		p.Rates[fault.Reset] = choice.ProbOne / 16
 	}, func(e *trace.Event) {

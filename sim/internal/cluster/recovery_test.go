@@ -11,13 +11,14 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
 // recovering returns the parameters of a run with two clients that has a recovery phase, and no faults.
-func recovering() cluster.Params {
+func recovering() config.Params {
 	calm, _ := scenario.Find("calm")
 	p := calm.Draw(&choice.Replay{}, core.Default, spec.Spec{Nodes: 1, Clients: 2})
 	p.Keys = []string{"a", "own0", "own1"}
@@ -36,7 +37,7 @@ type phase struct {
 }
 
 // watchRecovery runs p and returns each client's recovery phase. Earlier events are passed to the callback.
-func watchRecovery(t *testing.T, p *cluster.Params, src choice.Source, before func(*trace.Event)) ([]phase, rule.Set) {
+func watchRecovery(t *testing.T, p *config.Params, src choice.Source, before func(*trace.Event)) ([]phase, rule.Set) {
 	phases := make([]phase, p.Clients)
 	begun, faulty := false, false
 	c := cluster.New(core.Default)

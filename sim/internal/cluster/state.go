@@ -2,13 +2,12 @@ package cluster
 
 import (
 	"bytes"
-	"maps"
 
-	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/clock"
 	"ticketing/sim/engine/state"
+	"ticketing/sim/internal/cluster/clients"
 	"ticketing/sim/property"
 )
 
@@ -16,51 +15,32 @@ import (
 // implement adapter.Cloner. The clone shares src's random source until SetSource is called, but keeps its own step
 // count, hash, probes, listeners and trace function.
 func (c *Cluster) CopyFrom(src *Cluster) {
-	e := &c.env
-	from := &src.env
-	e.p = from.p
-	e.names = from.names
-	e.keyIndex = from.keyIndex
-	e.ending = from.ending
-	e.firstSlot = from.firstSlot
-	e.src = from.src
-	e.healthy = from.healthy
-	e.opsLeft = from.opsLeft
-	e.budgets = from.budgets
-	e.quiescentBy = from.quiescentBy
-	e.incarnations = from.incarnations
-	e.owners = state.Clear(e.owners)
-	maps.Copy(e.owners, from.owners)
-	e.dialect = from.dialect
-	e.requests = append(e.requests[:0], from.requests...)
-	e.queue.CopyFrom(&from.queue)
-
-	c.net.CopyFrom(&src.net)
-	c.servers.copyFrom(&src.servers)
-	c.clients.copyFrom(&src.clients)
-	c.workload.copyFrom(&src.workload)
-	c.nemesis.nemesisState = src.nemesis.nemesisState
-	e.log.checker.CopyFrom(from.log.checker)
+	c.ending = src.ending
+	c.env.CopyFrom(&src.env)
+	c.servers.CopyFrom(&src.servers)
+	c.clients.CopyFrom(&src.clients)
+	c.workload.CopyFrom(&src.workload)
+	c.nemesis.CopyFrom(&src.nemesis)
 }
 
 // CopyTo is like clone.CopyFrom(c) but also verifies that the clients copy themselves correctly. If a client panics, or
 // a copy's encoded state differs from the original's, CopyTo records a failure in c and returns false.
 func (c *Cluster) CopyTo(clone *Cluster) (ok bool) {
 	defer c.recoverClient()
-	encodings := make([][]byte, len(c.clients.all))
+	encodings := make([][]byte, c.Params().Clients)
 	clone.Guard(func() {
 		clone.CopyFrom(c)
 		for i := range encodings {
-			encodings[i] = clone.clients.appendProcess(i, nil)
+			encodings[i] = clone.clients.AppendProcess(i, nil)
 		}
 	})
-	if f := clone.env.ending.fatal; f != nil {
-		panic(halt{f}) // Transfer the failure to c, because the clone's run is not reported.
+	if f := clone.ending.fatal; f != nil {
+		clients.Halt(f) // Transfer the failure to c, because the clone's run is not reported.
 	}
 
 	for i, got := range encodings {
-		if !bytes.Equal(got, c.clients.appendProcess(i, nil)) {
-			abandon(adapter.PropertyDeterminism, "",
+		if !bytes.Equal(got, c.clients.AppendProcess(i, nil)) {
+			clients.Abandon(adapter.PropertyDeterminism, "",
 				"the copy of client %d encodes its state differently from the original", i)
 		}
 	}
@@ -73,7 +53,7 @@ func (c *Cluster) Guard(f func()) {
 	f()
 }
 
-// ScopeStepsMax is the number of steps after which a model checker run (see [Params.IsScope]) is considered
+// ScopeStepsMax is the number of steps after which a model checker run (see [config.Params.IsScope]) is considered
 // nonterminating. The longest terminating runs take about a hundred steps.
 const ScopeStepsMax = 2048
 
@@ -91,100 +71,43 @@ func (c *Cluster) CheckLivelock(seen map[string]int64) {
 	defer c.recoverClient()
 	encoding := string(c.AppendState(nil))
 	if step, ok := seen[encoding]; ok {
-		abandon(property.Livelock, "",
+		clients.Abandon(property.Livelock, "",
 			"the state is the same as after step %d, so the steps in between can repeat forever", step)
 	}
 	if c.Steps() >= ScopeStepsMax {
-		abandon(property.Livelock, "", "the run is still going after %d steps", ScopeStepsMax)
+		clients.Abandon(property.Livelock, "", "the run is still going after %d steps", ScopeStepsMax)
 	}
 	seen[encoding] = c.Steps()
 }
 
 // TakeLog moves the step count, hash, listeners and trace function from another cluster to c. This allows a clone to
 // continue the original's run.
-func (c *Cluster) TakeLog(from *Cluster) {
-	l := &c.env.log
-	old := &from.env.log
-	l.step = old.step
-	l.hash = old.hash
-	l.listeners = old.listeners
-	l.trace = old.trace
-
-	old.listeners = nil
-	old.trace = nil
-}
+func (c *Cluster) TakeLog(from *Cluster) { c.env.TakeLog(&from.env) }
 
 // AppendState appends the canonical encoding of c's state to dst. If two clusters in the same model checker scope have
-// equal encodings, they will behave identically given the same random choices.
+// equal encodings, they will behave identically given the same random choices. Times are encoded relative to now, so
+// states that differ only by a time shift encode identically.
 func (c *Cluster) AppendState(dst []byte) []byte {
-	e := encoder{Dst: dst, now: c.Now()}
-	e.Bool(c.env.healthy)
-	e.Uint(uint64(c.env.opsLeft))
-	for f, budget := range &c.env.p.Budgets {
-		if budget > 0 { // Unlimited faults have no counter to encode.
-			e.Uint(uint64(c.env.budgets[f]))
-		}
-	}
-	e.Dst = c.env.queue.AppendState(e.Dst)
-	e.Dst = c.net.AppendState(e.now, e.Dst)
-	c.servers.encode(&e)
-	c.nemesis.encode(&e)
-	c.clients.encode(&e)
-	c.workload.encode(&e)
+	e := state.Encoder{Dst: dst}
+	c.env.Encode(&e)
+	c.servers.Encode(&e)
+	c.nemesis.Encode(&e)
+	c.clients.Encode(&e)
+	c.workload.Encode(&e)
 
 	var readings [trace.MaxClients]clock.Time
-	for i := range c.clients.all {
-		readings[i] = c.clients.local(i)
+	for i := range c.Params().Clients {
+		readings[i] = c.clients.Local(i)
 	}
-	return c.env.log.checker.AppendState(e.now, readings, e.Dst)
+	return c.env.Checker().AppendState(c.Now(), readings, e.Dst)
 }
 
-// CanonicalConn returns a connection's canonical number and base offset, or 0, 0 if the connection has ended. Each
-// client's connections are numbered from 1, oldest first. The base offset is the stream position of the first request
-// being written.
-//
-// AppendState omits raw connection IDs and stream offsets. Observers use CanonicalConn to keep their own encodings
-// consistent with AppendState.
+// CanonicalConn returns the number and base offset by which AppendState knows a connection; see
+// [clients.Clients.CanonicalConn].
 func (c *Cluster) CanonicalConn(client int16, id trace.ConnID) (number, offset uint64) {
-	k := c.clients.connOf(int(client), id)
-	if k == nil {
-		return 0, 0
-	}
-	return k.rank(c.clients.all[client].conns), k.outgoingOffset
+	return c.clients.CanonicalConn(client, id)
 }
 
-// StartedOutOfOrder reports whether a caller or client has started before one with a lower index. The model checker
-// skips such states as a form of symmetry reduction. (A client starts when its first caller does.)
-//
-// Skipping these states is safe because callers are interchangeable until they start: a run in which caller 1 goes
-// first mirrors a run in which caller 0 does. Clients are interchangeable too, because in a scope they have the
-// same jitter and no clock drift.
-func (c *Cluster) StartedOutOfOrder() bool {
-	p := &c.env.p
-	if c.env.enabled(fault.CloseAgain) {
-		return false // Only caller 0 calls Close a second time, so the callers are not interchangeable.
-	}
-	started := func(client, k int) bool {
-		v := c.workload.of(client, k)
-		return v.state != thinking || int(v.left) != p.Rounds
-	}
-
-	for client := range p.Clients {
-		if client > 0 && started(client, 0) && !started(client-1, 0) {
-			return true
-		}
-		for k := 1; k < p.Callers; k++ {
-			if started(client, k) && !started(client, k-1) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// An encoder builds a canonical state encoding. Times are encoded relative to now, so states that differ only by a time
-// shift encode identically.
-type encoder struct {
-	state.Encoder
-	now clock.Time
-}
+// StartedOutOfOrder reports whether the model checker may skip this state, because it mirrors another one; see
+// [workload.Workload.StartedOutOfOrder].
+func (c *Cluster) StartedOutOfOrder() bool { return c.workload.StartedOutOfOrder() }

@@ -11,6 +11,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/simtest/seedtest"
@@ -21,7 +22,7 @@ import (
 var short = spec.Spec{Ops: 32}
 
 // playCalm runs the fault-free scenario with edited parameters, and requires that nothing fails.
-func playCalm(t *testing.T, seed uint64, edit func(*cluster.Params), observe func(*trace.Event)) {
+func playCalm(t *testing.T, seed uint64, edit func(*config.Params), observe func(*trace.Event)) {
 	calm, _ := scenario.Find("calm")
 	var src choice.Seeded
 	src.Reset(seed)
@@ -38,17 +39,17 @@ func playCalm(t *testing.T, seed uint64, edit func(*cluster.Params), observe fun
 
 // TestFailedHandshakeSendsNoRequest checks that each fault keeps all acquires off the wire while it lasts.
 func TestFailedHandshakeSendsNoRequest(t *testing.T) {
-	for f, edit := range map[fault.Fault]func(*cluster.Params){
-		fault.WrongSecret: func(p *cluster.Params) {
+	for f, edit := range map[fault.Fault]func(*config.Params){
+		fault.WrongSecret: func(p *config.Params) {
 			p.Clients = 1
 			p.Rates[fault.WrongSecret] = choice.ProbOne
 			p.Recovery = false
 		},
-		fault.NoChallenge:  func(p *cluster.Params) { p.Rates[fault.NoChallenge] = choice.ProbOne },
-		fault.BadChallenge: func(p *cluster.Params) { p.Rates[fault.BadChallenge] = choice.ProbOne },
-		fault.LateChallenge: func(p *cluster.Params) {
+		fault.NoChallenge:  func(p *config.Params) { p.Rates[fault.NoChallenge] = choice.ProbOne },
+		fault.BadChallenge: func(p *config.Params) { p.Rates[fault.BadChallenge] = choice.ProbOne },
+		fault.LateChallenge: func(p *config.Params) {
 			p.Rates[fault.LateChallenge] = choice.ProbOne
-			p.Server.ChallengeDelay = cluster.Window{Min: p.Nemesis.Burst.Max, Max: 2 * p.Nemesis.Burst.Max}
+			p.Server.ChallengeDelay = config.Window{Min: p.Nemesis.Burst.Max, Max: 2 * p.Nemesis.Burst.Max}
 		},
 	} {
 		t.Run(f.String(), func(t *testing.T) {
@@ -72,7 +73,7 @@ func TestBrokenNodesSendAtMostAChallenge(t *testing.T) {
 	found := 0
 	seedtest.Find(t, 1000, "brings the total above 10 silent nodes", func(seed uint64) bool {
 		silent := map[int16]bool{}
-		playCalm(t, seed, func(p *cluster.Params) {
+		playCalm(t, seed, func(p *config.Params) {
 			p.Nodes = 5
 			p.Server.BrokenNodes = 2
 		}, func(e *trace.Event) {
@@ -97,7 +98,7 @@ func TestEveryForgeryIsTainted(t *testing.T) {
 	}
 	for seed := range long.N[uint64](100, 500) {
 		known := map[grant]bool{}
-		playCalm(t, seed, func(p *cluster.Params) {
+		playCalm(t, seed, func(p *config.Params) {
 			p.Rates[fault.KeepAlive] = choice.ProbOne / 4
 			p.Rates[fault.Tamper] = choice.ProbOne / 3
 			p.Server.NearMisses = true

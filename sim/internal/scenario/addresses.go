@@ -5,7 +5,7 @@ import (
 
 	"ticketing/model/trace"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 )
 
 // An addressForm is one way in which deployments name their nodes. Clients must compare addresses byte for byte (rule
@@ -46,13 +46,13 @@ var namedForms = []addressForm{
 // addresses gives half of the runs the addresses of a real deployment. It must be called after the fit function, which
 // would overwrite them for some clients.
 func addresses(p *builder) {
-	names := *cmp.Or(p.Names, cluster.ShortNames)
+	names := *cmp.Or(p.Names, config.ShortNames)
 	if len(names.Addrs) > trace.MaxNodes { // Keep the addresses drawn by confusableNames.
 		return
 	}
 
 	forms := loopbackForms
-	if p.Names != cluster.LoopbackNames && !p.rarely("scenario.loopback", 3) {
+	if p.Names != config.LoopbackNames && !p.rarely("scenario.loopback", 3) {
 		forms = namedForms
 	}
 	if i := p.chooseRarely("scenario.addresses", 1+len(forms), choice.ProbOne/2); i > 0 {

@@ -11,7 +11,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/spec"
 )
 
@@ -29,7 +29,7 @@ func oneIn(n uint16) uint16 {
 const allowed = choice.ProbOne
 
 // defaultRates holds every run's initial rates. On their own, they inject no faults.
-var defaultRates = func() (rates cluster.Rates) {
+var defaultRates = func() (rates config.Rates) {
 	for f := range fault.All {
 		rates[f] = oneIn(f.Row().Default)
 		if f.Row().Family != fault.None {

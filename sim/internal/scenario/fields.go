@@ -7,7 +7,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/model/wire03"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 )
 
 // unusualFields picks unusual secrets, challenge names and leases to expose bugs in a client's encoding and
@@ -45,7 +45,7 @@ func unusualSecret(p *builder, size int) {
 
 	// The pattern's length is not a power of two, so consecutive blocks of the secret differ.
 	middle := strings.Repeat(printable, size/len(printable)+1)[:size-2*len(edge)]
-	names := *cmp.Or(p.Names, cluster.ShortNames)
+	names := *cmp.Or(p.Names, config.ShortNames)
 	names.Secret = edge + middle + edge
 	p.Names = &names
 }

@@ -15,7 +15,7 @@ import (
 	"ticketing/network"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/spec"
 )
 
@@ -167,7 +167,7 @@ func paceArrivals(p *builder) {
 
 // fitProcess adapts the run to a client in a child process, where every restart and dial is expensive.
 func fitProcess(p *builder) {
-	p.Names = cluster.LoopbackNames
+	p.Names = config.LoopbackNames
 	p.Aliases = false
 	if keyName := p.keyName; !p.exactKeys {
 		p.keyName = func(i int) string { return strings.Map(printable, keyName(i)) }
@@ -206,7 +206,7 @@ func fitWire04(p *builder) {
 	p.Callers = min(p.Callers, wire04CallersMax)
 	p.Workload.WaitWithDeadline = min(p.Workload.WaitWithDeadline, uint32(trace.Wire04.MaxWait()/ms))
 	p.Nodes = cmp.Or(p.given.Nodes, p.Nodes|1)
-	p.Names = cluster.LoopbackNames
+	p.Names = config.LoopbackNames
 	p.Aliases = false
 }
 

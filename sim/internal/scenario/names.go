@@ -7,7 +7,7 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/model/wire03"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 )
 
 // shortKey returns the i'th key in the sequence a, b, ..., z, k26, k27, ...
@@ -33,10 +33,10 @@ func names(p *builder) {
 			return shortKey(i)
 		}
 	case 4, 5:
-		p.Names = cluster.LongNames
+		p.Names = config.LongNames
 		p.keyName = func(i int) string { return padded(shortKey(i), wire03.MaxKey) }
 	case 6: // Mix key lengths, so that a frame too large for a write can be followed by one that would fit.
-		p.Names = cluster.LongNames
+		p.Names = config.LongNames
 		p.keyName = func(i int) string { return padded(shortKey(i), wire03.MaxKey>>(i*3%5)) }
 	case 7:
 		confusableNames(p)
@@ -99,7 +99,7 @@ func confusableNames(p *builder) {
 		func(i int) string { return padding + shortKey(i) },
 		func(i int) string { return shortKey(i/8) + padding[:i%8] })
 
-	p.Names = &cluster.Names{Secret: p.keyName(0)[1:]} // empty for the shortest names
+	p.Names = &config.Names{Secret: p.keyName(0)[1:]} // empty for the shortest names
 	for i := range demux.MaxAddrs {
 		p.Names.Addrs = append(p.Names.Addrs, p.keyName(i))
 	}

@@ -19,14 +19,14 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 )
 
 // forEachRun calls check with the parameters and the draws of the first seeds of every scenario.
-func forEachRun(t *testing.T, seeds uint64, check func(*testing.T, Scenario, cluster.Params, []choice.Draw)) {
+func forEachRun(t *testing.T, seeds uint64, check func(*testing.T, Scenario, config.Params, []choice.Draw)) {
 	for _, s := range All {
 		t.Run(s.Name, func(t *testing.T) {
 			for seed := range seeds {
@@ -55,7 +55,7 @@ func TestFind(t *testing.T) {
 
 // Seeds and replays identify scenario draws by name, so each must have the scenario prefix and occur once per run.
 func TestDrawsReplay(t *testing.T) {
-	forEachRun(t, long.N[uint64](50, 500), func(t *testing.T, s Scenario, p cluster.Params, draws []choice.Draw) {
+	forEachRun(t, long.N[uint64](50, 500), func(t *testing.T, s Scenario, p config.Params, draws []choice.Draw) {
 		require.Equal(t, len(draws), choice.ScenarioDraws(draws))
 		requireUniqueNames(t, draws)
 
@@ -94,7 +94,7 @@ func requireUniqueNames(t *testing.T, draws []choice.Draw) {
 }
 
 func TestParamsAreConsistent(t *testing.T) {
-	forEachRun(t, long.N[uint64](150, 500), func(t *testing.T, s Scenario, p cluster.Params, _ []choice.Draw) {
+	forEachRun(t, long.N[uint64](150, 500), func(t *testing.T, s Scenario, p config.Params, _ []choice.Draw) {
 		require.Equal(t, s.Name, p.Scenario)
 		for f := range fault.All {
 			if f.Row().Breaks != "" && (p.Rates[f] > 0) != (f == s.Breaks) {

@@ -7,7 +7,7 @@ import (
 	"ticketing/model/fault"
 	"ticketing/model/wire03"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 )
 
 // Scopes lists the configurations that are small enough for model checking (see package explore). Any parameter that
@@ -185,7 +185,7 @@ func onceAnyTime(p *builder, f fault.Fault) {
 
 // exactly returns a window that contains only d. A wider window would let the event coincide with every timer that
 // fires inside it, which multiplies the number of states.
-func exactly(d time.Duration) cluster.Window { return window(d, d) }
+func exactly(d time.Duration) config.Window { return window(d, d) }
 
 func fourFaults(p *builder) {
 	bounded(p, 2)

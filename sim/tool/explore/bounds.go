@@ -11,23 +11,23 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/scenario"
 )
 
 // paramsOf validates s and returns its scope's parameters, with any size overrides in s applied.
-func paramsOf(s sim.Spec, a *adapter.Adapter) (cluster.Params, error) {
+func paramsOf(s sim.Spec, a *adapter.Adapter) (config.Params, error) {
 	if !scenario.IsScope(s.Scenario) {
-		return cluster.Params{}, fmt.Errorf("explore: unknown scope %q", s.Scenario)
+		return config.Params{}, fmt.Errorf("explore: unknown scope %q", s.Scenario)
 	}
 	supported := sim.Spec{
 		Scenario: s.Scenario, Checks: s.Checks, Clients: s.Clients, Calls: s.Calls, FaultBudget: s.FaultBudget,
 	}
 	if s != supported {
-		return cluster.Params{}, errors.New("explore: a scope takes only Checks, Clients, Calls and FaultBudget")
+		return config.Params{}, errors.New("explore: a scope takes only Checks, Clients, Calls and FaultBudget")
 	}
 	if _, err := s.Canonical(); err != nil {
-		return cluster.Params{}, fmt.Errorf("explore: %w", err)
+		return config.Params{}, fmt.Errorf("explore: %w", err)
 	}
 
 	// Scenarios generate their parameters from a source of random draws, but a search needs fixed parameters. Use an

@@ -14,6 +14,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/replay"
@@ -174,7 +175,7 @@ func Run(a *adapter.Adapter, s sim.Spec, o Options) (Report, error) {
 
 // check applies defaults to o and model-checks a cluster with parameters p. If it finds a violation, it searches again
 // for a short, deterministic counterexample.
-func check(newCluster func() *cluster.Cluster, p *cluster.Params, checks spec.Checks, o Options) Report {
+func check(newCluster func() *cluster.Cluster, p *config.Params, checks spec.Checks, o Options) Report {
 	o.StatesMax = cmp.Or(o.StatesMax, 50_000_000)
 	o.DepthMax = min(cmp.Or(o.DepthMax, MaxDepth), MaxDepth)
 	o.Workers = cmp.Or(o.Workers, runtime.GOMAXPROCS(0))

@@ -17,6 +17,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/recorder"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
@@ -37,7 +38,7 @@ var notFoundForReleased = demuxtest.New(func(core demux.Core, now demux.Time, in
 	return effects
 })
 
-func scopeParams(t *testing.T, name string) *cluster.Params {
+func scopeParams(t *testing.T, name string) *config.Params {
 	s, ok := scenario.Find(name)
 	require.True(t, ok)
 	p := s.Draw(&choice.Replay{}, core.Default, spec.Spec{})
@@ -45,7 +46,7 @@ func scopeParams(t *testing.T, name string) *cluster.Params {
 }
 
 // small returns a scope with fewer calls and faults, to keep tests fast.
-func small(t *testing.T, name string) *cluster.Params {
+func small(t *testing.T, name string) *config.Params {
 	p := scopeParams(t, name)
 	p.Rates[fault.Cancel] = 0
 	p.Budgets[fault.Tamper] = min(p.Budgets[fault.Tamper], 1)

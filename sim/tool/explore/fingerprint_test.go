@@ -22,6 +22,7 @@ import (
 	"ticketing/sim/engine/clock"
 	"ticketing/sim/engine/state"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
@@ -88,7 +89,7 @@ func TestRandomPathsHaveEqualSuccessors(t *testing.T) {
 
 // The encoding also covers what no scope has so far: latency, pauses and crashes of clients.
 func TestOtherFaultsHaveEqualSuccessors(t *testing.T) {
-	for _, p := range []*cluster.Params{withLatency(), withProcessFault()} {
+	for _, p := range []*config.Params{withLatency(), withProcessFault()} {
 		for _, checks := range bothFingerprints {
 			a := newAudit(t, core.Default, p, checks)
 			walks := long.N(100, 300)
@@ -99,7 +100,7 @@ func TestOtherFaultsHaveEqualSuccessors(t *testing.T) {
 }
 
 // withLatency returns parameters with a small state space: two callers compete for one lock on one node.
-func withLatency() *cluster.Params {
+func withLatency() *config.Params {
 	s, _ := scenario.Find("calm")
 	p := s.Draw(&choice.Replay{}, core.Default, spec.Spec{})
 	p.Nodes = 1
@@ -117,19 +118,19 @@ func withLatency() *cluster.Params {
 }
 
 // withProcessFault extends withLatency by pauses, client crashes and nodes that ignore their input.
-func withProcessFault() *cluster.Params {
+func withProcessFault() *config.Params {
 	p := withLatency()
 	p.Nodes = 2
 	p.Net.Conns = 4
-	p.Nemesis = cluster.NemesisParams{
+	p.Nemesis = config.NemesisParams{
 		Budget: 1,
-		Every:  cluster.Window{Min: clock.Millisecond, Max: 3 * clock.Millisecond},
-		Pause:  cluster.Window{Min: 2 * clock.Millisecond, Max: 9 * clock.Millisecond},
+		Every:  config.Window{Min: clock.Millisecond, Max: 3 * clock.Millisecond},
+		Pause:  config.Window{Min: 2 * clock.Millisecond, Max: 9 * clock.Millisecond},
 	}
 	p.Rates[fault.PauseNode] = 1
 	p.Rates[fault.PauseClient] = 1
 	p.Rates[fault.ClientCrash] = 1
-	p.Server.Election = cluster.Window{Min: clock.Millisecond, Max: clock.Millisecond}
+	p.Server.Election = config.Window{Min: clock.Millisecond, Max: clock.Millisecond}
 	p.Rates[fault.IgnoreInput] = 1
 	return p
 }
@@ -187,7 +188,7 @@ type trail struct {
 	before *trail
 }
 
-func newAudit(t *testing.T, a *adapter.Adapter, p *cluster.Params, checks spec.Checks) *audit {
+func newAudit(t *testing.T, a *adapter.Adapter, p *config.Params, checks spec.Checks) *audit {
 	scope, _ := scenario.Find(p.Scenario)
 	newCluster := func() *cluster.Cluster { return cluster.New(a) }
 	w := &worker{search: &search{newCluster: newCluster, params: p, goal: scope.Goal, checks: checks}}

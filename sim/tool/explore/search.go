@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/spec"
 )
@@ -14,7 +15,7 @@ import (
 // A task specifies what to search and the limits that apply.
 type task struct {
 	newCluster func() *cluster.Cluster
-	params     *cluster.Params
+	params     *config.Params
 	goal       scenario.Goal
 	checks     spec.Checks
 	opts       Options // options with defaults applied

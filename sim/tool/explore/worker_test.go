@@ -15,6 +15,7 @@ import (
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 )
 
 // yielding makes workers take turns every few steps, however few CPUs there are.
@@ -32,7 +33,7 @@ func yielding(newCluster func() *cluster.Cluster) func() *cluster.Cluster {
 	}
 }
 
-func tiny(t *testing.T) *cluster.Params {
+func tiny(t *testing.T) *config.Params {
 	p := small(t, "replies")
 	p.Callers = 1
 	return p

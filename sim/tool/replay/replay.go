@@ -36,7 +36,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/locate"
 	"ticketing/sim/property"
 )
 
@@ -66,7 +66,7 @@ type File struct {
 }
 
 // A Preemption records where in its code a guest was preempted.
-type Preemption = cluster.Preemption
+type Preemption = locate.Preemption
 
 // ID returns the [sim.Result.ID] of the recorded failure, or "" if the run passed.
 func (f *File) ID() string { return trace.JoinID(f.Property, f.Symptom) }
@@ -167,12 +167,12 @@ func (f *File) Replay(r Runner, c sim.Config) (run Recording, err error) {
 // r.Run does.
 func (f *File) Locate(r Runner) error {
 	f.Preemptions = nil
-	if cluster.Distances(f.Draws) == 0 {
+	if locate.Distances(f.Draws) == 0 {
 		return nil
 	}
 	var src choice.Replay
 	src.Reset(f.Draws)
-	locator := &cluster.Locator{Source: &src}
+	locator := &locate.Locator{Source: &src}
 	_, err := r.Run(f.Seed, sim.Config{Spec: f.Spec, Source: locator, FailFast: true})
 	f.Preemptions = locator.Found
 	return err

@@ -15,7 +15,7 @@ import (
 	"ticketing/client/demux"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
@@ -71,7 +71,7 @@ func TestRunPage(t *testing.T) {
 	require.Contains(t, data["summary"], `"heading":"1 history:"`)
 	require.Contains(t, data["timeline"], `"verdict":"violation"`)
 	for _, block := range data {
-		require.NotContains(t, block, cluster.Secret)
+		require.NotContains(t, block, config.Secret)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/locate"
 	"ticketing/sim/property"
 	"ticketing/sim/tool/internal/worker"
 	"ticketing/sim/tool/replay"
@@ -253,7 +253,7 @@ func (x *search) run() error {
 		}
 		// Keep searching if the recording does not reproduce the failure. This can happen when a Locator forced the
 		// preemptions, because a replay uses only the recorded draws.
-		if _, steered := c.Source.(*cluster.Locator); !isOther && (!steered || run.File.Expects(res)) {
+		if _, steered := c.Source.(*locate.Locator); !isOther && (!steered || run.File.Expects(res)) {
 			break
 		}
 	}
@@ -352,15 +352,15 @@ const targetsMax = 4
 //     guest in every step that reaches the target.
 //
 // Odd-numbered runs ignore the calling function when matching locations, in case the function was renamed.
-func (x *search) preemptionSource(branch *choice.Branch, number int) *cluster.Locator {
+func (x *search) preemptionSource(branch *choice.Branch, number int) *locate.Locator {
 	draws, preemptions := x.file.Draws, x.file.Preemptions
-	l := &cluster.Locator{Source: branch, Follow: preemptions, AnyCaller: number%2 == 1}
+	l := &locate.Locator{Source: branch, Follow: preemptions, AnyCaller: number%2 == 1}
 	if round := number / 2; round > 0 {
 		scenarioOnly := choice.ScenarioDraws(draws)
 		draws = draws[:scenarioOnly+int(choice.Mix(uint64(number))%uint64(len(draws)-scenarioOnly+1))]
 		l.Aim = &preemptions[len(preemptions)-1-(round-1)%min(len(preemptions), targetsMax)]
 	}
-	l.Followed = cluster.Distances(draws)
+	l.Followed = locate.Distances(draws)
 	branch.Reset(draws, uint64(number))
 	return l
 }
@@ -369,7 +369,7 @@ func (x *search) preemptionSource(branch *choice.Branch, number int) *cluster.Lo
 // the recording has the file that was fuzzed, because that file still leads to the failure.
 func (x *search) record(res sim.Result, source choice.Source) (replay.Recording, error) {
 	seed, c := x.fuzzedRun(x.runs)
-	if locator, ok := source.(*cluster.Locator); ok {
+	if locator, ok := source.(*locate.Locator); ok {
 		var found choice.Replay
 		found.Reset(locator.Draws)
 		c.Source = &found

@@ -10,7 +10,7 @@ import (
 
 	"ticketing/model/fault"
 	"ticketing/sim"
-	"ticketing/sim/internal/cluster"
+	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/simtest/seedtest"
@@ -24,7 +24,7 @@ func record(t *testing.T, run *sim.Runner, c sim.Config, seed uint64) *Timeline 
 	s := r.Timeline(&res)
 	var text bytes.Buffer
 	require.NoError(t, s.WriteJSON(&text))
-	require.NotContains(t, text.String(), cluster.Secret)
+	require.NotContains(t, text.String(), config.Secret)
 	return s
 }
 
