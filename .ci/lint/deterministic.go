@@ -15,8 +15,9 @@ const (
 	// Deterministic packages must behave identically on every run and every platform.
 	deterministic patterns = "client/demux/... client/wire/... network/... model/... checker/... sim/..."
 
-	// These parts of the simulator are exempt. They schedule simulations, store and render results, or host clients.
-	nondeterministic patterns = "sim/tool/... sim/simtest/... sim/example/... " +
+	// These parts of the simulator are exempt. They schedule simulations, store and render results, or host or run
+	// clients.
+	nondeterministic patterns = "sim/tool/... sim/simtest/... sim/example/... sim/internal/full " +
 		"sim/adapter/host sim/adapter/wasm/... sim/adapter/process/... sim/adapter/internal/cache"
 
 	// This part of sim/tool is not exempt, because a seed must shrink to the same run everywhere.

@@ -47,7 +47,7 @@ const (
 // layer and lower ones.
 var layers = []patterns{
 	"sim/engine/...",
-	"sim/adapter/...",
+	"sim/adapter/... sim/internal/full", // package wasm compiles the full guest, so go mod vendor must find it there
 	"sim/property",
 	"sim/spec",
 	"sim/summary",

@@ -1,6 +1,9 @@
 package wasm
 
-import "reflect"
+import (
+	"reflect"
+	"strings"
+)
 
 // Full names the guest that runs this module's whole client. Unlike other guests, it takes its timeouts and table sizes
 // from the scenario.
@@ -10,8 +13,11 @@ const Full = "full"
 // .ci/deploy/Containerfile for an example.
 const fullEnv = "TICKETING_FULL_WASM"
 
-// Import paths of the full and guest subpackages.
+// Import paths of the [Full] guest, and of the library that every guest uses.
 var (
-	fullPackage  = reflect.TypeFor[client]().PkgPath() + "/full"
-	guestPackage = reflect.TypeFor[client]().PkgPath() + "/guest"
+	fullPackage  = module + "/sim/internal/full"
+	guestPackage = module + "/sim/adapter/wasm/guest"
 )
+
+// module is the path of this module.
+var module = strings.TrimSuffix(reflect.TypeFor[client]().PkgPath(), "/sim/adapter/wasm")

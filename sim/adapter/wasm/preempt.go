@@ -37,9 +37,6 @@ func countdownAddress(sync bool) byte {
 	return fuelAddress + 8
 }
 
-// module is the path of this module.
-var module = strings.TrimSuffix(guestPackage, "/sim/adapter/wasm/guest")
-
 // unpreempted lists the packages that are never preempted. Each entry also covers its subpackages. Preempting the
 // simulator's packages would be unsafe, because they use no locks. Preempting the client's core and codec would be
 // pointless, because they share no state between goroutines.
