@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ticketing/model"
-	"ticketing/model/trace"
 	"ticketing/sim/simtest/long"
+	"ticketing/sim/tool/display"
 )
 
 // Parts of an explanation.
@@ -58,7 +58,7 @@ func (r *randomHistory) disguise() {
 // visible returns what a terminal shows of text.
 func visible(text string) string {
 	hide := strings.NewReplacer("\t", " ", "\u200b", "", "\x00", "", "\ufe0f", "", "\u3164", "", "e\u0301", "\u00e9")
-	return hide.Replace(trace.Wrap(text, 0))
+	return hide.Replace(display.Wrap(text, 0))
 }
 
 func TestDifferentThingsHaveDifferentTexts(t *testing.T) {

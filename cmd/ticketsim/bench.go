@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"ticketing/model/trace"
 	"ticketing/sim/tool/bench"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
@@ -75,7 +75,7 @@ func printBrokenRules(t *tool, rows []bench.Row) {
 	heading := "\nThe client broke rules in these outages, which may skew its metrics.\nRun a sweep for details.\n"
 	for _, r := range rows {
 		if len(r.Broken) > 0 {
-			fmt.Fprint(t.out, heading, trace.Wrap("  "+r.Outage+": "+strings.Join(r.Broken, ", "), 4))
+			fmt.Fprint(t.out, heading, display.Wrap("  "+r.Outage+": "+strings.Join(r.Broken, ", "), 4))
 			heading = ""
 		}
 	}

@@ -13,9 +13,9 @@ import (
 	"ticketing/checker"
 	"ticketing/model"
 	"ticketing/model/history"
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/host"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/report"
@@ -229,6 +229,6 @@ func printVerdict(w io.Writer, v *fileResult, flags ...string) {
 
 func printEvidence(w io.Writer, lines []string) {
 	for _, f := range lines {
-		fmt.Fprint(w, trace.Wrap("    "+f, 8))
+		fmt.Fprint(w, display.Wrap("    "+f, 8))
 	}
 }

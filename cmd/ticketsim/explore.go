@@ -12,12 +12,12 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/explore"
 	"ticketing/sim/tool/output"
@@ -263,7 +263,7 @@ func (c *exploreCmd) conclude(t *tool, s *session.Session, x *exploration) error
 	}
 	x.Command = c.command(x.Scope)
 	for _, note := range v.Notes {
-		x.Counterexample += trace.Wrap(note, 4)
+		x.Counterexample += display.Wrap(note, 4)
 	}
 	x.Counterexample += x.Command + "\n"
 	return failure

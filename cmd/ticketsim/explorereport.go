@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"ticketing/model/rule"
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/explore"
 	"ticketing/sim/tool/report"
 )
@@ -170,7 +170,7 @@ func printSize(w io.Writer, s explore.Size) {
 
 // printRow writes an indented label followed by formatted, word-wrapped text.
 func printRow(w io.Writer, label, format string, args ...any) {
-	fmt.Fprint(w, trace.Wrap(fmt.Sprintf("    %-14s ", label)+fmt.Sprintf(format, args...), 19))
+	fmt.Fprint(w, display.Wrap(fmt.Sprintf("    %-14s ", label)+fmt.Sprintf(format, args...), 19))
 }
 
 func listOrNone(names []string) string { return cmp.Or(strings.Join(names, ", "), "none") }

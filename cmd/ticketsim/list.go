@@ -6,8 +6,8 @@ import (
 
 	"ticketing/model/fault"
 	"ticketing/model/rule"
-	"ticketing/model/trace"
 	"ticketing/sim"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/explore"
 )
 
@@ -66,7 +66,7 @@ func (c *listCmd) Run(t *tool) error {
 		if c.What == "rules" {
 			fmt.Fprint(t.out, headings[name])
 		}
-		fmt.Fprint(t.out, trace.Wrap(fmt.Sprintf("%-*s  %s", width, name, about), width+2))
+		fmt.Fprint(t.out, display.Wrap(fmt.Sprintf("%-*s  %s", width, name, about), width+2))
 	})
 	if c.What == "faults" && !c.Names {
 		fmt.Fprint(t.out, faultsHelp)

@@ -21,7 +21,7 @@ import (
 	"ticketing/cmd/internal/live"
 	"ticketing/model"
 	"ticketing/model/history"
-	"ticketing/model/trace"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/output"
 )
@@ -232,6 +232,6 @@ func (c *liveCmd) print(t *tool, v *fileResult, h *model.History) {
 		for _, name := range slices.Sorted(maps.Keys(outcomes)) {
 			list = append(list, fmt.Sprintf("%d %s", outcomes[name], name))
 		}
-		fmt.Fprint(t.out, trace.Wrap("    "+strings.Join(list, ", "), 4))
+		fmt.Fprint(t.out, display.Wrap("    "+strings.Join(list, ", "), 4))
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
@@ -139,7 +139,7 @@ type summaryFlags struct {
 // one line.
 func (t *tool) headline(text string) string {
 	if t.onScreen {
-		return trace.Wrap(text, 8)
+		return display.Wrap(text, 8)
 	}
 	return text + "\n"
 }

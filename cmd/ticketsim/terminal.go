@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"ticketing/model/trace"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/report"
 
 	"golang.org/x/term"
@@ -67,14 +67,14 @@ func (t *terminal) say(message string) {
 	if t.width == nil || strings.Contains(message, report.Program) {
 		fmt.Fprintln(t, message)
 	} else {
-		fmt.Fprint(t, trace.Wrap(message, 4))
+		fmt.Fprint(t, display.Wrap(message, 4))
 	}
 }
 
 // Write erases the status line and writes to stderr.
 func (t *terminal) Write(text []byte) (int, error) { return t.write(t.stderr, text) }
 
-// write removes the status line and writes whole lines to stdout or stderr; see [trace.Inert].
+// write removes the status line and writes whole lines to stdout or stderr; see [display.Inert].
 func (t *terminal) write(to io.Writer, text []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -82,7 +82,7 @@ func (t *terminal) write(to io.Writer, text []byte) (int, error) {
 		fmt.Fprint(t.stderr, "\r\x1b[K")
 	}
 	t.shown = false
-	if _, err := io.WriteString(to, trace.Inert(string(text))); err != nil {
+	if _, err := io.WriteString(to, display.Inert(string(text))); err != nil {
 		return 0, err
 	}
 	return len(text), nil

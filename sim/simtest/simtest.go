@@ -28,13 +28,13 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/adapter/process"
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
@@ -299,7 +299,7 @@ func (o Options) checkShortfalls(total sweep.Total) (err error) {
 func (o Options) explain(ctx context.Context, t *testing.T, f failure, command string) {
 	t.Helper()
 	res := f.result
-	described := trace.Inert(report.Describe(&res))
+	described := display.Inert(report.Describe(&res))
 	if !session.Reproducible(&res) { // The seed passes when run alone, so replaying it would not help.
 		t.Errorf("%s    of seed %d", described, res.Seed)
 		return
@@ -327,7 +327,7 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 	if page.Timeline.Result.ID() != res.ID() { // A fresh run can end differently for a nondeterministic client.
 		text = described
 	}
-	t.Error(trace.Inert(fmt.Sprintf("seed %d: %s\npage: %s\n%s%s", res.Seed, res.Title(), name, text, command)))
+	t.Error(display.Inert(fmt.Sprintf("seed %d: %s\npage: %s\n%s%s", res.Seed, res.Title(), name, text, command)))
 }
 
 // shrinkAndDraw shrinks the failing run res, if possible, and returns the page of the shortest run.

@@ -16,6 +16,7 @@ import (
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/output"
 )
 
@@ -168,7 +169,7 @@ func (f *File) parsePreemption(value string) error {
 // Text returns f in the format that [Parse] reads.
 func (f *File) Text() []byte {
 	var b bytes.Buffer
-	for line := range strings.Lines(trace.Inert(f.Comment)) {
+	for line := range strings.Lines(display.Inert(f.Comment)) {
 		fmt.Fprintln(&b, strings.TrimRight("# "+line, " \n"))
 	}
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/property"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
@@ -116,7 +116,7 @@ func WriteFindings(w io.Writer, findings []sweep.Finding, t *timeline.Timeline, 
 	for _, g := range others {
 		entry, command := "  "+g.String()+":", g.Command
 		separator := " "
-		if len(entry+separator+command) > trace.Columns {
+		if len(entry+separator+command) > display.Columns {
 			separator = "\n    "
 		}
 		fmt.Fprintln(w, entry+separator+command)

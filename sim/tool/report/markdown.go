@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"ticketing/model/trace"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -52,7 +52,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 		b.WriteString(listMarkdown(lines, listedFilesMax, escapeMarkdown))
 	}
 
-	_, err := io.WriteString(w, trace.Inert(b.String()))
+	_, err := io.WriteString(w, display.Inert(b.String()))
 	return err
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/model/trace"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -300,7 +300,7 @@ func (t table) text(format string) (text string) {
 		for _, cell := range t[i] {
 			cells = append(cells, cell)
 		}
-		text += trace.Wrap("  "+fmt.Sprintf(format, cells...), 6)
+		text += display.Wrap("  "+fmt.Sprintf(format, cells...), 6)
 	}
 	return text
 }

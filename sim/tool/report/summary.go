@@ -14,6 +14,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/property"
 	"ticketing/sim/summary"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -198,12 +199,12 @@ func rowsText(rows []row) (text string) {
 		}
 
 		for i, part := range parts {
-			if indent+len(part) <= trace.Columns || strings.HasPrefix(part, Program) {
-				parts[i] = strings.ReplaceAll(part, " ", trace.NoBreak)
+			if indent+len(part) <= display.Columns || strings.HasPrefix(part, Program) {
+				parts[i] = strings.ReplaceAll(part, " ", display.NoBreak)
 			}
 		}
 		line := strings.TrimSuffix(strings.Join(parts, " "), ",")
-		text += trace.Wrap(fmt.Sprintf("  %-10s  %s", r.Label, line), indent)
+		text += display.Wrap(fmt.Sprintf("  %-10s  %s", r.Label, line), indent)
 	}
 	return text
 }

@@ -12,6 +12,7 @@ import (
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/property"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
@@ -49,7 +50,7 @@ func SizeText(r *sim.Result, nodes, clients int, options []string, shrunkFrom in
 	if options != nil {
 		cluster += " with " + strings.Join(options, ", ")
 	}
-	return trace.Wrap(length+"; "+cluster+"; "+faults, 4)
+	return display.Wrap(length+"; "+cluster+"; "+faults, 4)
 }
 
 func shrunkText(from, to int64) string {
@@ -61,7 +62,7 @@ func shrunkText(from, to int64) string {
 func ExplanationText(t *timeline.Timeline) (text string) {
 	switch {
 	case t.Run.ShrinkNote != "":
-		text = trace.Wrap(t.Run.ShrinkNote, 4)
+		text = display.Wrap(t.Run.ShrinkNote, 4)
 	case !t.IsLong || session.CheckShrinkable(&t.Result) != nil:
 	case t.Run.Shrunk > 0:
 		text = "a higher --shrink-effort may find a shorter run\n"
@@ -87,7 +88,7 @@ func explanation(r *sim.Result, lines []string) (text string) {
 		prefix = ""
 	}
 	for _, line := range lines {
-		text += trace.Wrap(prefix+line, 8)
+		text += display.Wrap(prefix+line, 8)
 		prefix = "    "
 	}
 
@@ -95,7 +96,7 @@ func explanation(r *sim.Result, lines []string) (text string) {
 	if p, ok := property.Find(r.Property); ok {
 		verdict += ": " + p.Statement
 	}
-	return text + trace.Wrap(verdict, 4)
+	return text + display.Wrap(verdict, 4)
 }
 
 // VerdictText names the verdict of a run that did not pass, and its property or limit, as in "violation of no-fifo".
@@ -175,7 +176,7 @@ func details(f *sweep.Finding) string {
 	}
 	text += notesText(f)
 	if f.Runs > 0 {
-		text += trace.Wrap("    runs by scenario: "+runsByScenario(f), 8)
+		text += display.Wrap("    runs by scenario: "+runsByScenario(f), 8)
 	}
 	for _, name := range f.FailingFiles {
 		text += "    " + name + " fails\n"
@@ -189,15 +190,15 @@ func notesText(f *sweep.Finding) (text string) {
 		text += "    " + seedOnlyNote + "\n"
 	}
 	if f.Runs == 0 {
-		text += trace.Wrap("    its ID is "+f.ID, 8) // No seed hit this finding, so the summary does not list its ID.
+		text += display.Wrap("    its ID is "+f.ID, 8) // No seed hit this finding, so the summary does not list its ID.
 	}
 	if f.Runs == 0 && f.Note != "" {
-		text += trace.Wrap("    "+fileText(f), 8)
+		text += display.Wrap("    "+fileText(f), 8)
 	}
 	// This caveat is about the seeds' runs, so omit it if another run is shown. A shrunk run keeps a faulty server only
 	// if the failure seems to need one.
 	if f.FaultyServer && f.Recorded == nil {
-		text += trace.Wrap("    all of these runs had a faulty server, so the failure may depend on it", 8)
+		text += display.Wrap("    all of these runs had a faulty server, so the failure may depend on it", 8)
 	}
 	return text
 }
@@ -216,7 +217,7 @@ func runsByScenario(f *sweep.Finding) string {
 		return cmp.Or(cmp.Compare(f.Scenarios[b], f.Scenarios[a]), cmp.Compare(a, b))
 	})
 	for i, name := range items {
-		items[i] += trace.NoBreak + FormatNumber(f.Scenarios[name])
+		items[i] += display.NoBreak + FormatNumber(f.Scenarios[name])
 	}
 	return strings.Join(items, ", ")
 }

@@ -9,9 +9,10 @@ import (
 	"strings"
 
 	"ticketing/model/trace"
+	"ticketing/sim/tool/display"
 )
 
-// Text returns the shown events (see Event.Shown) as a table that fits [trace.Columns], with the evidence marked by
+// Text returns the shown events (see Event.Shown) as a table that fits [display.Columns], with the evidence marked by
 // ">". The last few log lines before a failure are interleaved with the events. A final line says what is missing.
 func (t *Timeline) Text() string {
 	events := t.Select(func(e *Event) bool { return e.Shown })
@@ -29,7 +30,7 @@ func (t *Timeline) Text() string {
 		if e.raw.Kind == trace.ClientLogged { // Leave log lines unwrapped so that they remain searchable.
 			return when + e.Text + "\n"
 		}
-		return trace.Wrap(when+e.Brief, len(when)+2)
+		return display.Wrap(when+e.Brief, len(when)+2)
 	})
 
 	if t.IsLong {

@@ -1,4 +1,5 @@
-package trace
+// Package display prepares text for a terminal or a CI log: it wraps lines, and disarms control sequences.
+package display
 
 import (
 	"regexp"
