@@ -114,8 +114,9 @@ func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
 	p.Watcher.Begin(Seeding, r)
 	isLimit := func(err error) bool { return host.Reached(host.Explain(err)) }
 	if err = p.runSeeds(ctx, r, s, client); !isLimit(err) {
-		// An error that is not a limit finishes the sweep. A continuation would meet the error again or, after a crash
-		// that does not recur, pass.
+		// An error that is not a limit finishes the sweep, so that the result file keeps it. An unfinished sweep would
+		// be continued by the next command, which would either meet the same error or, if the error was a crash that
+		// does not recur, pass and lose the crash.
 		r.Stopped = err
 		p.Watcher.Begin(Shrinking, r)
 		err = s.shrink(ctx, p.Workers, p.Watcher.Shrunk)
