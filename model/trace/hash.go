@@ -11,13 +11,7 @@ import (
 // Hash is called for almost every event. For speed, it packs the fields into words and multiplies them in independent
 // pairs that the CPU can pipeline. The constants are arbitrary odd numbers.
 func (e *Event) Hash(before uint64) uint64 {
-	flags := uint64(0)
-	for i, on := range [...]bool{e.Released, e.Failed, e.Unfinished, e.ToNode, e.Promised} {
-		if on {
-			flags |= 1 << i
-		}
-	}
-
+	flags := bit(e.Released) | bit(e.Failed)<<1 | bit(e.Unfinished)<<2 | bit(e.ToNode)<<3 | bit(e.Promised)<<4
 	what := uint64(e.Step)<<24 ^ uint64(e.Kind)<<16 ^ uint64(e.Frame)<<8 ^ flags
 	ended := uint64(e.Outcome)<<56 ^ uint64(e.Cause)<<48 ^ uint64(e.Attempts)<<32 ^ uint64(uint32(e.Size))
 	where := uint64(uint16(e.Client))<<48 ^ uint64(uint16(e.Node))<<32 ^ uint64(uint16(e.Key))<<16 ^
@@ -34,6 +28,14 @@ func (e *Event) Hash(before uint64) uint64 {
 		sum = hashBytes(sum, []byte(e.Reason))
 	}
 	return hashBytes(before^sum, e.Data)
+}
+
+// bit returns 1 for true and 0 for false.
+func bit(on bool) uint64 {
+	if on {
+		return 1
+	}
+	return 0
 }
 
 // hashBytes mixes data into sum.
