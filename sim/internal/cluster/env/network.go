@@ -11,7 +11,7 @@ import (
 
 // initNetwork connects the network to the event queue and to the cluster's faults.
 func (e *Env) initNetwork(deliver func(*network.Event)) {
-	e.Net.Faults = networkFaults{e.WithStream(choice.Network)}
+	e.Net.Faults = networkFaults{e}
 	e.Register(networkSlot, SlotUse{
 		Fire: func(i int) { deliver(e.Net.Take(&e.Queue, e.Source, e.firstSlot[networkSlot]+i)) },
 		Host: func(i int) network.Host { return e.Net.HostOf(e.firstSlot[networkSlot] + i) },
@@ -38,12 +38,12 @@ func (e *Env) SetDialer(c network.Conn, d frames.Dialer) { e.dialers[c] = d }
 
 // networkFaults implements network.Injector, so that network faults use the same rates, budgets and reporting as
 // cluster faults.
-type networkFaults struct{ env Handle }
+type networkFaults struct{ env *Env }
 
 // Draw randomly decides whether f occurs now. It returns a number in [1, outcomes] if so, and 0 otherwise. The network
 // passes the source that it was given, which is always Env.Source.
 func (n networkFaults) Draw(_ choice.Source, f fault.Fault, outcomes int) int {
-	return n.env.DrawOutcome(f, n.env.Rate(f), outcomes)
+	return n.env.WithStream(choice.Network).DrawOutcome(f, n.env.Rate(f), outcomes)
 }
 
 // Inject counts f and records it in the trace as a fault on connection c.
