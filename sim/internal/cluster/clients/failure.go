@@ -90,8 +90,8 @@ func (cs *Clients) SetWatch(watch func(inClient bool)) { cs.watch = watch }
 // blamed on the client.
 func (cs *Clients) enter() { cs.setInClient(true) }
 
-// leave records that client code has returned. It must not be deferred, because it would then run during a client
-// panic, and Blame would mistake the panic for a simulator bug.
+// leave records that client code has returned. The function that called enter must not defer it, because it
+// would then run during a client panic, and Blame would mistake the panic for a simulator bug.
 func (cs *Clients) leave() { cs.setInClient(false) }
 
 // setInClient records whether client code is running and notifies the SetWatch callback.

@@ -24,19 +24,19 @@ func (w *Workload) acquire(v *caller) {
 		wait = max(wait, p.WaitWithDeadline)
 	}
 
-	c := w.beginAcquire(v, wait, lease)
+	args := w.beginAcquire(v, wait, lease)
 	v.promised = p.Promises > 0 && w.env.Chance("caller.promise", p.Promises)
-	c.Promised = v.promised
+	args.Promised = v.promised
 	if hasDeadline {
-		c.fault, c.timeout = fault.Deadline, p.Deadline
+		args.fault, args.timeout = fault.Deadline, p.Deadline
 	}
 	if w.env.Draws(fault.BadArgument) {
-		w.spoilArgument(v, &c)
+		w.spoilArgument(v, &args)
 	} else if !hasDeadline {
-		w.maybeEndContext(&c)
+		w.maybeEndContext(&args)
 	}
 	w.maybeScheduleCancel(v)
-	w.makeCall(v, &c)
+	w.makeCall(v, &args)
 }
 
 // beginAcquire opens an acquire of v.key with the given wait and lease, in milliseconds. The result may still be

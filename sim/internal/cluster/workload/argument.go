@@ -19,26 +19,26 @@ import (
 // one, and a call with too long a lease claims any request for its key that matches no tag.
 
 // spoilArgument replaces the key, lease or wait of v's acquire with one that the wire cannot carry.
-func (w *Workload) spoilArgument(v *caller, c *call) {
+func (w *Workload) spoilArgument(v *caller, args *call) {
 	const badLease, badWait = 0, 1 // Any other draw spoils the key, as do these two if they do not apply.
 	traits := &w.p.Traits
 	cancelIsOff := traits.Cancel && !w.env.Enabled(fault.Cancel) // The client can cancel, but this run must not.
 	switch drawn := w.env.Choose("caller.which-argument", 4); {
 	case drawn == badLease && w.mayPassBadLease(v):
-		v.badLease = w.drawTooLong(c.Lease, traits.Wire.MaxLease())
-		c.Lease = v.badLease
+		v.badLease = w.drawTooLong(args.Lease, traits.Wire.MaxLease())
+		args.Lease = v.badLease
 	case drawn == badWait && !cancelIsOff:
-		c.Wait = w.drawTooLong(c.Wait, traits.Wire.MaxWait())
+		args.Wait = w.drawTooLong(args.Wait, traits.Wire.MaxWait())
 		if traits.Cancel {
 			// Give up on a call that is not refused. A client could spend hours redialing, and exhaust the run's steps.
 			w.schedule(v, config.Exactly(traits.LongestTimeout))
 		} else {
-			v.badWaitEnds = w.env.Now() + clock.Time(c.Wait)*clock.Millisecond
+			v.badWaitEnds = w.env.Now() + clock.Time(args.Wait)*clock.Millisecond
 		}
 	default:
-		c.Key = w.drawBadKey(c.Key)
+		args.Key = w.drawBadKey(args.Key)
 	}
-	c.fault = fault.BadArgument
+	args.fault = fault.BadArgument
 	v.invalid = true
 }
 

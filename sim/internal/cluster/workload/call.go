@@ -24,43 +24,43 @@ type call struct {
 }
 
 // makeCall makes v call its client.
-func (w *Workload) makeCall(v *caller, c *call) {
-	if c.timeout != 0 {
+func (w *Workload) makeCall(v *caller, args *call) {
+	if args.timeout != 0 {
 		// Zero means "no deadline", so use -1 if the deadline happens to be exactly 0.
-		c.Deadline = cmp.Or(w.clients.Local(v.client)+c.timeout, -1)
+		args.Deadline = cmp.Or(w.clients.Local(v.client)+args.timeout, -1)
 	}
-	if c.Kind == adapter.Acquire {
-		v.attempts.deadline = c.Deadline
+	if args.Kind == adapter.Acquire {
+		v.attempts.deadline = args.Deadline
 	}
-	w.emitCall(v, c)
-	w.clients.Step(v.client, &c.Input)
+	w.emitCall(v, args)
+	w.clients.Step(v.client, &args.Input)
 }
 
 // emitCall emits the event that describes v's call, and counts the call's fault.
-func (w *Workload) emitCall(v *caller, c *call) {
+func (w *Workload) emitCall(v *caller, args *call) {
 	e := w.clients.Begin(trace.Nothing, v.client)
-	e.Op, e.Token, e.Wait, e.Lease, e.Promised = c.Op, c.Token, c.Wait, c.Lease, c.Promised
-	e.Recovery = c.recovery
+	e.Op, e.Token, e.Wait, e.Lease, e.Promised = args.Op, args.Token, args.Wait, args.Lease, args.Promised
+	e.Recovery = args.recovery
 
-	switch c.Kind {
+	switch args.Kind {
 	case adapter.Acquire:
-		e.Kind, e.Key, e.Deadline = trace.AcquireCalled, v.key, c.timeout
-	case adapter.Release:
+		e.Kind, e.Key, e.Deadline = trace.AcquireCalled, v.key, args.timeout
+	case adapter.Release: // Its only possible deadline belongs to a done context, which the fault already reports.
 		e.Kind, e.Key = trace.ReleaseCalled, v.key
 	case adapter.Cancel:
 		e.Kind = trace.CancelCalled
 	default:
-		e.Kind, e.Deadline = trace.CloseCalled, c.timeout
+		e.Kind, e.Deadline = trace.CloseCalled, args.timeout
 	}
 
-	switch c.fault {
+	switch args.fault {
 	case fault.CloseAgain:
 		e.Kind = trace.CloseRepeated
 	case fault.BadArgument: // The key may be a variation of the one that e.Key names.
-		e.Word = []byte(c.Key)
+		e.Word = []byte(args.Key)
 	default:
 	}
-	w.env.Inject(c.fault)
+	w.env.Inject(args.fault)
 }
 
 // Completed handles a call result from client c. It emits OutcomeReached and lets the caller proceed. We emit the event

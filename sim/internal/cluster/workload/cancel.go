@@ -73,13 +73,13 @@ func (w *Workload) maybeCancelLate(v *caller) {
 
 // maybeEndContext may give a call a context that is already done, as often happens when an application defers Release.
 // The context is either cancelled or past its deadline, chosen at random.
-func (w *Workload) maybeEndContext(c *call) {
+func (w *Workload) maybeEndContext(args *call) {
 	if !w.env.Draws(fault.DoneContext) {
 		return
 	}
-	c.fault, c.Cancelled = fault.DoneContext, true
+	args.fault, args.Cancelled = fault.DoneContext, true
 	if w.p.Traits.Deadlines && w.env.Choose("caller.timed-out", 2) == 1 {
-		c.timeout = -clock.Second
+		args.timeout = -clock.Second
 	}
 }
 

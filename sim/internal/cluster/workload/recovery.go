@@ -294,12 +294,12 @@ func (w *Workload) callInRecovery(v *caller) {
 	}
 
 	// Record the remaining attempts so that the invariant checker can tell when the last one fails.
-	c := w.beginAcquire(v, wait, lease)
-	c.recovery = uint8(attemptsLeft)
+	args := w.beginAcquire(v, wait, lease)
+	args.recovery = uint8(attemptsLeft)
 
 	// Allow time for a lost grant to expire.
 	w.env.ExpectWorkUntil(w.env.Now() + 2*clock.Time(v.lease)*clock.Millisecond)
-	w.makeCall(v, &c)
+	w.makeCall(v, &args)
 }
 
 // holdInRecovery handles a lock granted during the recovery phase. It either schedules the release or keeps the lock

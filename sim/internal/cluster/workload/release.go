@@ -43,20 +43,20 @@ func (w *Workload) endHold(v *caller) {
 // is an extra release caused by a fault, f identifies the fault; otherwise f is fault.None.
 func (w *Workload) release(v *caller, part int, f fault.Fault) {
 	v.open |= 1 << part
-	c := call{Kind: adapter.Release, Op: trace.OpOf(v.index, part), Key: w.p.Keys[v.key], Token: v.token, fault: f}
-	c.Grant = trace.OpOf(v.index, trace.PartAcquire)
+	args := call{Kind: adapter.Release, Op: trace.OpOf(v.index, part), fault: f}
+	args.Grant, args.Key, args.Token = trace.OpOf(v.index, trace.PartAcquire), w.p.Keys[v.key], v.token
 
 	// As in client.Do, the caller's last release keeps the promise. Other releases may precede it or run beside it.
-	c.Promised = v.promised && f != fault.JoinRelease && !v.willRepeat
-	if c.Promised {
+	args.Promised = v.promised && f != fault.JoinRelease && !v.willRepeat
+	if args.Promised {
 		v.keeping = 1 << part
 	}
 
 	// An event can record only one fault, so DoneContext applies only to regular releases.
 	if f == fault.None && !w.recovery.inProgress() {
-		w.maybeEndContext(&c)
+		w.maybeEndContext(&args)
 	}
-	w.makeCall(v, &c)
+	w.makeCall(v, &args)
 }
 
 // maybeScheduleJoinOrCancel is called just before a caller starts a release. It may schedule a follow-up action that
