@@ -65,7 +65,7 @@ func TestLostReleaseIsNotATimeout(t *testing.T) {
 func TestNothingToExplain(t *testing.T) {
 	l := idleLoop(t, Options{})
 	require.Nil(t, l.explain())
-	require.ErrorContains(t, l.unreleased(1), "no release of it was answered in time")
+	require.ErrorContains(t, l.unreleased(&demux.Effect{Unreleased: 1}), "no release of it was answered in time")
 	l.current = &conn{loop: l, failure: &failures[demux.ReasonLost]}
 	require.Nil(t, l.explain())
 }

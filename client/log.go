@@ -115,7 +115,12 @@ func (l *loop) warnOfLongOutage() {
 	if o == nil || o.warned || o.clock.age < l.opts.ConnectTimeout {
 		return
 	}
-	if f := l.explain(); f != nil {
+
+	f := l.explain()
+	if l.core.SecretRefused() {
+		f = l.refusal
+	}
+	if f != nil {
 		o.warned = true
 		l.log.Warn("leader unavailable", "error", f.text)
 	}

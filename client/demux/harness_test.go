@@ -65,6 +65,8 @@ type harness struct {
 	m   *Machine
 	now Time
 	got []string
+
+	obstacles map[OpID]Obstacle // of the completed operations
 }
 
 // newHarness creates a Machine from o, filling in the required options and those of WithFixed.
@@ -76,12 +78,15 @@ func newHarness(t *testing.T, o Options) *harness {
 	m, err := New(o.WithFixed())
 	require.NoError(t, err)
 	m.SetProbes(new(probe.Counts))
-	return &harness{t: t, m: m, now: 1}
+	return &harness{t: t, m: m, now: 1, obstacles: map[OpID]Obstacle{}}
 }
 
 func (h *harness) feed(in Input) {
 	for _, e := range h.m.Step(h.now, &in) {
 		h.got = append(h.got, describe(&e))
+		if e.Kind == EffectComplete {
+			h.obstacles[e.Op] = e.Obstacle
+		}
 	}
 }
 
