@@ -86,6 +86,8 @@ func (h *harness) feed(in Input) {
 		h.got = append(h.got, describe(&e))
 		if e.Kind == EffectComplete {
 			h.obstacles[e.Op] = e.Obstacle
+		} else {
+			require.Zero(h.t, e.Obstacle)
 		}
 	}
 }

@@ -99,12 +99,23 @@ func TestRefusalIsObstacleOfEveryCall(t *testing.T) {
 	h.recv(1, "error auth_failed")
 	h.closed(1)
 	h.cancel(1)
+	h.cancel(2)
 	h.shutDown(3)
 	h.tickAfter(time.Minute)
 	h.closed(h.m.gen)
 	for op := range OpID(3) {
 		h.wantObstacle(1+op, ObstacleRefused)
 	}
+}
+
+func TestCleanShutdownHasNoObstacle(t *testing.T) {
+	h := newHarness(t, Options{})
+	h.acquire(1, "k", 0)
+	h.challenge(1)
+	h.recv(1, "error auth_failed")
+	h.closed(1)
+	h.shutDown(2)
+	h.wantObstacle(2, ObstacleNone)
 }
 
 func TestObstacleOfShutdown(t *testing.T) {
