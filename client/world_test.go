@@ -90,6 +90,7 @@ func (w *world) connect(id int) *client.Client {
 		}
 		near, middle := net.Pipe()
 		l := &link{Conn: near, world: w, client: id, middle: middle, opened: w.now(), closed: never, cut: never}
+		l.parse = wire.ParseDigest
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.links = append(w.links, l)
@@ -151,6 +152,7 @@ type link struct {
 	world  *world
 	client int
 	middle net.Conn
+	parse  wire.Parser // for the next frame that the client writes
 
 	opened, closed, cut time.Duration
 	tickets             []*ticket
@@ -161,7 +163,8 @@ func (l *link) Write(data []byte) (int, error) {
 	w.mu.Lock()
 	for rest := data; len(rest) > 0; {
 		var m wire.Message
-		n, _ := wire.ParseFromClient(rest, &m)
+		n, _ := l.parse(rest, &m)
+		l.parse = wire.ParseRequest
 		if rest = rest[n:]; m.Op == wire.OpAcquire {
 			k := &ticket{link: l, sent: w.now(), answered: never, freed: never}
 			w.tickets[m.Owner], l.tickets = k, append(l.tickets, k)

@@ -21,8 +21,8 @@ type script struct {
 	core   *demux.Machine
 	addrs  []string
 	now    demux.Time
-	writes map[demux.Generation][]byte // the last write of each connection
-	lines  []string                    // output of the current block
+	writes map[demux.Generation]write // the last write of each connection
+	lines  []string                   // output of the current block
 }
 
 // block runs one block and returns its effects, one per line.
@@ -75,7 +75,7 @@ func (s *script) line(line string) {
 func (s *script) begin(a *arguments) {
 	o := a.options()
 	s.addrs = o.Addrs
-	s.writes = map[demux.Generation][]byte{}
+	s.writes = map[demux.Generation]write{}
 
 	var err error
 	s.core, err = demux.New(o)
@@ -113,25 +113,37 @@ func (s *script) feed(in *demux.Input) {
 	})
 	for _, e := range effects {
 		if e.Kind == demux.EffectWrite {
-			s.writes[e.Gen] = slices.Clone(e.Data)
+			s.writes[e.Gen] = s.split(e.Gen, e.Data)
 		}
 		s.print(shorten(s.format(e)))
 	}
 }
 
-// split returns the text and the offset of each frame in a write.
-func (s *script) split(write []byte) (frames []string, starts []int) {
-	for at := 0; at < len(write); {
+// A write is the data of an EffectWrite, split into frames.
+type write struct {
+	frames []string // as text
+	starts []int    // the offset of each frame
+	size   int
+}
+
+// split parses the next write of a connection, whose first frame ever is the digest.
+func (s *script) split(gen demux.Generation, data []byte) (w write) {
+	for w.size < len(data) {
+		parse := wire.ParseRequest
+		if s.writes[gen].size == 0 && w.size == 0 {
+			parse = wire.ParseDigest
+		}
+
 		var m wire.Message
-		n, err := wire.ParseFromClient(write[at:], &m)
+		n, err := parse(data[w.size:], &m)
 		require.NoError(s.t, err)
 		require.NotZero(s.t, n, "the write ends inside a frame")
 
-		frames = append(frames, m.String())
-		starts = append(starts, at)
-		at += n
+		w.frames = append(w.frames, m.String())
+		w.starts = append(w.starts, w.size)
+		w.size += n
 	}
-	return frames, starts
+	return w
 }
 
 // format renders an effect as a line of expected output.
@@ -140,8 +152,7 @@ func (s *script) format(e demux.Effect) string {
 	case demux.EffectDial:
 		return fmt.Sprintf("dial %d %s", e.Gen, s.addrs[e.Addr])
 	case demux.EffectWrite:
-		frames, _ := s.split(e.Data)
-		return fmt.Sprintf("write %d: %s", e.Gen, strings.Join(frames, " | "))
+		return fmt.Sprintf("write %d: %s", e.Gen, strings.Join(s.writes[e.Gen].frames, " | "))
 	case demux.EffectClose:
 		if e.Data != nil && !slices.Contains(s.addrs, string(e.Data)) {
 			return fmt.Sprintf("close %d %v to %q", e.Gen, e.Reason, e.Data)

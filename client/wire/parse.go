@@ -2,8 +2,6 @@ package wire
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/binary"
 	"unicode/utf8"
 )
@@ -68,19 +66,6 @@ func ParseDigest(buf []byte, m *Message) (int, error) {
 
 // ParseRequest is the [Parser] for client frames after the digest.
 func ParseRequest(buf []byte, m *Message) (int, error) { return parse(buf, m, OpAcquire, OpRelease) }
-
-// ParseFromClient is a [Parser] for diagnostic code that does not know whether to expect a digest or a request. Any
-// line of DigestSize base64url characters is parsed as a digest, even if it is also a valid request. This ensures that
-// a digest is never mistaken for a request and printed (rule redact).
-func ParseFromClient(buf []byte, m *Message) (int, error) {
-	if n, _ := ParseDigest(buf, m); len(m.Text) == DigestSize {
-		var sum [sha256.Size]byte
-		if _, err := base64.RawURLEncoding.Decode(sum[:], m.Text); err == nil {
-			return n, nil
-		}
-	}
-	return ParseRequest(buf, m)
-}
 
 // ParseReply is the [Parser] for server frames after the challenge.
 func ParseReply(buf []byte, m *Message) (int, error) { return parse(buf, m, OpGranted, OpError) }
