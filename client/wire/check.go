@@ -17,7 +17,7 @@ func CheckKey(key string) error {
 
 func validKey(key []byte) bool {
 	for _, b := range key {
-		if b == ' ' || b == '\r' || b == '\n' {
+		if b <= ' ' && (b == ' ' || b == '\r' || b == '\n') { // Most bytes need only the first comparison.
 			return false
 		}
 	}
