@@ -54,7 +54,7 @@ func TestReleaseAgainReturnsResult(t *testing.T) {
 }
 
 // A grant knows its ending as soon as the reply arrives, even if the caller that waits for it has yet to run.
-func TestReleaseAgainWhileFirstCallerisPaused(t *testing.T) {
+func TestReleaseAgainWhileFirstCallerIsPaused(t *testing.T) {
 	var isSlow atomic.Bool
 	hooks := clienttest.Hooks{
 		Step: func(_ *demux.Machine, _ demux.Time, _ *demux.Input, effects []demux.Effect) {

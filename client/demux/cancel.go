@@ -56,8 +56,8 @@ func (m *Machine) noteCancelledReply(c *conn, key string) {
 	}
 }
 
-// isPaused reports whether new acquires are held back because cancelled ones have piled up (rule cancel-grace).
-func (m *Machine) isPaused() bool {
+// IsPaused reports whether new acquires are held back because cancelled ones have piled up (rule cancel-grace).
+func (m *Machine) IsPaused() bool {
 	c := m.current()
 	return c != nil && c.pauseEnds != Never
 }

@@ -10,14 +10,14 @@ import (
 func TestPileUpSize(t *testing.T) {
 	for maxAcquires, size := range map[int]OpID{1: 1, 2: 1, 5: 3, 62: 31, 64: 32, 1024: 32} {
 		h := newHarness(t, Options{MaxAcquires: maxAcquires})
-		require.False(t, h.m.isPaused())
+		require.False(t, h.m.IsPaused())
 		h.connect()
 		for op := range size {
-			require.False(t, h.m.isPaused(), "%d of %d", op, maxAcquires)
+			require.False(t, h.m.IsPaused(), "%d of %d", op, maxAcquires)
 			h.acquire(1+op, "k", 0)
 			h.wroteAll(1)
 			h.cancel(1 + op)
 		}
-		require.True(t, h.m.isPaused(), maxAcquires)
+		require.True(t, h.m.IsPaused(), maxAcquires)
 	}
 }

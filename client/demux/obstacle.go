@@ -55,7 +55,7 @@ func (m *Machine) callObstacle(presumed Obstacle, in *Input) Obstacle {
 		return ObstacleRefused
 	case !m.HandshakeDone():
 		return ObstacleNone
-	case presumed == ObstaclePileUp && m.isPaused():
+	case presumed == ObstaclePileUp && m.IsPaused():
 		return ObstaclePileUp
 	case presumed != ObstacleNotDue:
 		return ObstacleNone
