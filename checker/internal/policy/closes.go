@@ -47,7 +47,7 @@ func (k *Checks) findReasons(v View, conn *facts.Conn) {
 	allow(timer && mayExpireInWrite(v, conn), reason{})
 	allow(timer && mayHaveStalledWrite(v, conn), reason{backoff: lost, timeout: true})
 	stalled := (timer || isCall(e) && !conn.Admitted) && mayHaveStalled(v, conn, k)
-	silent := stalled || k.failover.mayLeave(v, conn, &k.lane)
+	silent := stalled || k.failover.mayLeave(v, conn, &k.grants.releases)
 	allow(silent && !conn.Admitted, reason{backoff: lost, timeout: true, slowDial: true})
 	allow(silent && conn.Admitted, reason{backoff: own, timeout: true})
 }
@@ -78,7 +78,7 @@ type closing struct {
 func (k *Checks) knownReason(v View) reason {
 	// The core may handle a timer before an input or Close, and may give up an unused connection before its timeout.
 	racesWithTimer := mayMissInput(v) || v.Shutdown.CalledAt.Step == v.Step
-	isUnused := k.closing.reason.timeout && !isInUse(v, &k.lane)
+	isUnused := k.closing.reason.timeout && !isInUse(v, &k.grants.releases)
 	if hasStopped(v) || racesWithTimer || isUnused {
 		return reason{}
 	}
@@ -86,8 +86,8 @@ func (k *Checks) knownReason(v View) reason {
 }
 
 // isInUse reports whether a call, a request or a release without a call certainly needs the current event's connection.
-func isInUse(v View, l *lane) bool {
-	return userOf(v) != nil || requestToDrain(v) != nil || l.due(v) != nil
+func isInUse(v View, rs *releases) bool {
+	return userOf(v) != nil || requestToDrain(v) != nil || rs.due(v) != nil
 }
 
 // userOf returns a call that needs the current event's connection, or nil.
@@ -107,7 +107,7 @@ func checkClose(v View, k *Checks) {
 		checkDrained(v, k)
 	case k.graces.latestCertain() != nil:
 		v.FailAll(rule.CancelGrace, rule.Causes.Set(), k.graces.latestCertain().cancel, "%s", k.graces.text(v))
-	case !isInUse(v, &k.lane):
+	case !isInUse(v, &k.grants.releases):
 	case v.Input.Conn == conn.ID:
 		v.Fail(rule.Causes, v.Input.EventRef, "%v does not justify closing the connection, and %s",
 			v.Input.EventRef, healthText(v, conn, k))

@@ -26,11 +26,10 @@ type ending struct {
 	isRead bool           `state:"scratch"` // the core must have read that reply
 }
 
-// observe processes the current event. It must run before lane.observe.
-func (k *endings) observe(v View, l *lane) {
+func (k *endings) observe(v View, rs *releases) {
 	switch e, call := v.Event, v.Call; {
 	case e.Kind == trace.ReleaseEnded:
-		k.noteReport(v, l)
+		k.noteReport(v, rs)
 	case v.IsAnswer(e) && v.Request.Release:
 		if r := k.releases.Find(v.Request.MatchKey); r != nil {
 			r.reply, r.isRead = trace.NotFound, mustRead(v, v.Conn) && !v.IsTimerDue()
@@ -48,9 +47,9 @@ func (k *endings) observe(v View, l *lane) {
 }
 
 // noteReport checks the report in the current event against the replies and the release's expiry.
-func (k *endings) noteReport(v View, l *lane) {
+func (k *endings) noteReport(v View, rs *releases) {
 	e, grant := v.Event, facts.ReleaseOf(v.Event)
-	r, o := k.releases.Add(grant), l.find(grant)
+	r, o := k.releases.Add(grant), rs.find(grant)
 	v.Exercise(rule.ReleaseAgain)
 
 	isGivenUp := e.Outcome == trace.NotSent || e.Outcome == trace.Indeterminate
@@ -67,15 +66,15 @@ func (k *endings) noteReport(v View, l *lane) {
 	r.report, r.result, r.resent = facts.RefTo(e), e.Outcome, e.Cause == trace.CauseResent
 }
 
-// endStep verifies that each report was announced, and that none is missing. It must run after lane.check. A report may
-// come before the outcome that announces it, so noteReport cannot do this.
-func (k *endings) endStep(v View, l *lane) {
+// endStep verifies that each report was announced, and that none is missing. A report may come before the outcome that
+// announces it, so noteReport cannot do this.
+func (k *endings) endStep(v View, rs *releases) {
 	for i := len(k.releases) - 1; i >= 0; i-- {
 		grant, r := k.releases[i].MatchKey, &k.releases[i].Value
 		switch {
 		case r.report.Kind != trace.Nothing:
 			r.checkReport(v, grant)
-		case l.find(grant) == nil || v.Shutdown.Returned:
+		case rs.find(grant) == nil || v.Shutdown.Returned:
 			v.Omit(rule.ReleaseAgain, v.EventOf(&r.call), facts.RefOfKind(trace.OutcomeReached),
 				"the release of %s outlived its call and is over, but the core did not report its end", grantText(grant))
 		default:

@@ -18,10 +18,9 @@ type failover struct {
 // A timeRange bounds a duration that the trace does not show exactly.
 type timeRange struct{ least, most trace.Time }
 
-// observe processes the current event. It must run before lane.observe.
-func (k *failover) observe(v View, l *lane) {
+func (k *failover) observe(v View, rs *releases) {
 	switch e, conn := v.Event, v.Conn; {
-	case e.Kind == trace.ReleaseCalled && v.Shutdown.Called && !mayAwaitRelease(v, l):
+	case e.Kind == trace.ReleaseCalled && v.Shutdown.Called && !mayAwaitRelease(v, rs):
 		k.waitsSince = v.Now()
 	case e.Kind == trace.ConnOpened && conn != nil && !conn.Down:
 		took := timeRange{v.Running - conn.DialedAt.Running, v.Highest - conn.DialedAt.Reading}
@@ -51,15 +50,15 @@ func silentSince(v View, conn *facts.Conn) facts.Moment {
 }
 
 // mayLeave reports whether Close may abandon conn to send a release to another node.
-func (k *failover) mayLeave(v View, conn *facts.Conn, l *lane) bool {
-	return v.Shutdown.Called && mayAwaitRelease(v, l) &&
+func (k *failover) mayLeave(v View, conn *facts.Conn, rs *releases) bool {
+	return v.Shutdown.Called && mayAwaitRelease(v, rs) &&
 		v.MayHavePassed(facts.Later(silentSince(v, conn), k.waitsSince), k.timeout(v.Options).least)
 }
 
 // mayAwaitRelease reports whether a caller's or an orphan's release may be waiting for its reply.
-func mayAwaitRelease(v View, l *lane) bool {
+func mayAwaitRelease(v View, rs *releases) bool {
 	inFlight := facts.Any(v.Requests, func(req *facts.Request) bool { return req.Release && !req.IsLeaderCheck() })
-	return inFlight || len(l.entries) > 0 || v.FirstCall(func(call *facts.Call) bool { return call.Release }) != nil
+	return inFlight || len(rs.entries) > 0 || v.FirstCall(func(call *facts.Call) bool { return call.Release }) != nil
 }
 
 // check requires Close to abandon conn if its node is silent while a release is waiting.

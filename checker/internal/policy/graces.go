@@ -115,9 +115,9 @@ func (k *graces) latestCertain() *grace {
 }
 
 // endStep records whether the cancelled acquires are the core's only requests.
-func (k *graces) endStep(v View, l *lane) {
+func (k *graces) endStep(v View, rs *releases) {
 	conn := current(v)
-	if len(k.open) == 0 || conn == nil || len(v.Calls) > 0 || l.isBusy(v) {
+	if len(k.open) == 0 || conn == nil || len(v.Calls) > 0 || rs.isBusy(v) {
 		k.unused = wait{}
 		return
 	}
@@ -130,7 +130,7 @@ func (k *graces) endStep(v View, l *lane) {
 			}
 		}
 	}
-	k.unused.set(v, onConn <= len(k.open), all == k.countCertain() && len(l.entries) == 0)
+	k.unused.set(v, onConn <= len(k.open), all == k.countCertain() && len(rs.entries) == 0)
 }
 
 // mayHoldBack reports whether the core may delay call's request.

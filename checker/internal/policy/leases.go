@@ -4,8 +4,6 @@ import (
 	"slices"
 
 	"ticketing/checker/internal/facts"
-	"ticketing/client/wire"
-	"ticketing/model/trace"
 )
 
 // leases tracks each lock from its grant until a release is answered or the lease is over. Close must wait for the
@@ -30,29 +28,33 @@ type lease struct {
 	known   bool // the core certainly knows of the lock
 }
 
-// observe processes the current event.
-func (k *leases) observe(v View) {
-	switch e := v.Event; {
-	case v.Orphan != nil:
-		if o := v.Orphan; k.grants.Find(o.MatchKey) == nil {
-			// If a timer is due, the core may close the connection without reading the grant.
-			*k.grants.Add(o.MatchKey) = lease{end: v.Now().Add(o.Lease), known: mustRelease(v, o) && !v.IsTimerDue()}
-		}
-	case e.Kind == trace.OutcomeReached && e.Outcome == trace.Granted && v.Call != nil:
-		k.add(v, v.Call.GrantKey(e.Token))
-		if v.Call.Overtaken { // The core took in the grant first, although the trace shows both replies before it.
-			k.noteReply(v, v.Call.GrantKey(e.Token))
-		}
-	case e.Kind == trace.ReleaseCalled:
-		if !v.GrantOf(facts.ReleaseOf(e)).ReleaseCalled {
-			k.unreleased--
-		}
-		if l := k.grants.Find(facts.ReleaseOf(e)); l != nil {
-			l.held, l.known = false, l.known || !v.Shutdown.Called
-		}
-	case v.IsAnswer(e) && (e.Frame == wire.OpReleased || e.Frame == wire.OpNotFound):
-		k.noteReply(v, v.Request.MatchKey)
+// addOrphan records the orphan that the current event creates.
+func (k *leases) addOrphan(v View, o *facts.Orphan) {
+	if k.grants.Find(o.MatchKey) == nil {
+		// If a timer is due, the core may close the connection without reading the grant.
+		*k.grants.Add(o.MatchKey) = lease{end: v.Now().Add(o.Lease), known: mustRelease(v, o) && !v.IsTimerDue()}
 	}
+}
+
+// beginRelease records that a caller asks to release grant. It bounds when the core takes the lease to end.
+func (k *leases) beginRelease(v View, grant facts.MatchKey) (earliest, latest facts.Moment) {
+	l := k.grants.Find(grant)
+	switch {
+	case l == nil || !l.held:
+		latest = k.forgotten
+	case l.tracked && l.isRunning(v):
+		earliest, latest = l.end, l.end
+	default: // The core may also have stopped tracking a grant because its lease is over.
+		earliest, latest = l.end, facts.Later(l.end, k.forgotten)
+	}
+
+	if !v.GrantOf(grant).ReleaseCalled {
+		k.unreleased--
+	}
+	if l != nil {
+		l.held, l.known = false, l.known || !v.Shutdown.Called
+	}
+	return earliest, latest
 }
 
 // noteReply records that the current event answers a release of grant.
@@ -76,31 +78,20 @@ func (k *leases) add(v View, grant facts.MatchKey) {
 	end := v.Now().Add(facts.Millis(v.Event.Lease))
 	*k.grants.Add(grant) = lease{end: end, held: true, tracked: true, known: true}
 	k.unreleased++
-	if k.unreleased <= v.MaxHeld {
-		return
-	}
-	// The core may have evicted a grant, and we cannot tell which.
-	for i := range k.grants {
-		if l := &k.grants[i].Value; l.held {
-			l.tracked, k.forgotten = false, facts.Later(k.forgotten, l.end)
+	if k.unreleased > v.MaxHeld { // The core may have evicted a grant, and we cannot tell which.
+		for i := range k.grants {
+			if l := &k.grants[i].Value; l.held {
+				l.tracked, k.forgotten = false, facts.Later(k.forgotten, l.end)
+			}
 		}
+	}
+	if v.Call.Overtaken { // The core took in the grant first, although the trace shows both replies before it.
+		k.noteReply(v, grant)
 	}
 }
 
 func (l *lease) isRunning(v View) bool { return !v.MayHavePassed(l.end, 0) }
 func (l *lease) isOver(v View) bool    { return v.HasPassed(l.end, 0) && v.Reading >= v.Highest }
-
-// endOf bounds the time at which the core takes grant's lease to end, if it is asked to release the grant now.
-func (k *leases) endOf(v View, grant facts.MatchKey) (earliest, latest facts.Moment) {
-	switch l := k.grants.Find(grant); {
-	case l == nil || !l.held:
-		return facts.Moment{}, k.forgotten
-	case l.tracked && l.isRunning(v):
-		return l.end, l.end
-	default: // The core may also have stopped tracking a grant because its lease is over.
-		return l.end, facts.Later(l.end, k.forgotten)
-	}
-}
 
 // first returns a grant whose lease matches, or nil.
 func (k *leases) first(matches func(*lease) bool) *facts.Entry[lease] {

@@ -48,9 +48,9 @@ func (k *pacing) current(c *facts.Client) pause {
 }
 
 // checkDial reports a dial that comes too early, or that the core has no use for.
-func (k *pacing) checkDial(v View, l *lane) {
+func (k *pacing) checkDial(v View, rs *releases) {
 	switch least := k.current(&v.Client).least; {
-	case len(v.Calls) == 0 && len(l.entries) == 0:
+	case len(v.Calls) == 0 && len(rs.entries) == 0:
 		v.Fail(rule.Pacing, facts.RefOfKind(trace.OutcomeReached),
 			"all of the core's calls have ended, and it has no release to finish")
 	case v.MostConns == 0: // The first dial need not wait.
@@ -72,7 +72,7 @@ func (k *pacing) due(c *facts.Client, o *demux.Options) facts.Moment {
 }
 
 // checkTimers requires a disconnected core with something to send to dial once its backoff is over.
-func (k *pacing) checkTimers(v View, l *lane) {
+func (k *pacing) checkTimers(v View, rs *releases) {
 	if len(v.Conns) > 0 || hasStopped(v) {
 		return
 	}
@@ -93,10 +93,10 @@ func (k *pacing) checkTimers(v View, l *lane) {
 	}
 
 	// This check may run long after the dial was due, so test whether the core still had each release at that time.
-	for i := range l.entries {
-		o := &l.entries[i]
-		if o.required && !v.MayHavePassed(o.earliest, v.LaneTimeout+v.Running-due.Running) && !o.hasCall(v) {
-			o.omit(v, "the core did not dial to release it "+idle(due))
+	for i := range rs.entries {
+		r := &rs.entries[i]
+		if r.required && !v.MayHavePassed(r.earliest, v.LaneTimeout+v.Running-due.Running) && !r.hasCall(v) {
+			r.omit(v, "the core did not dial to release it "+idle(due))
 		}
 	}
 }

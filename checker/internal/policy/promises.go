@@ -1,10 +1,6 @@
 package policy
 
-import (
-	"ticketing/checker/internal/facts"
-	"ticketing/model/rule"
-	"ticketing/model/trace"
-)
+import "ticketing/checker/internal/facts"
 
 // promises tracks the grants that callers have promised to release, as client.Do does (rule shut-down). Close must wait
 // for each promise, accept releases in the meantime, and report a promise that was not kept in time. A promise ends
@@ -14,8 +10,6 @@ type promises struct {
 	// grants holds the outstanding promises. The value is false if a faulty node gave the grant to two callers, and we
 	// cannot tell whether the other caller's release has ended the promise. Close may then wait, but does not have to.
 	grants facts.Table[bool]
-	// awaited is the release called in this step, if Close had to wait for a promise or a holder at the time.
-	awaited trace.OpID `state:"scratch"`
 }
 
 // outstanding returns a grant whose release Close must wait for, or nil.
@@ -23,28 +17,10 @@ func (k *promises) outstanding() *facts.Entry[bool] {
 	return facts.First(k.grants, func(g *facts.Entry[bool]) bool { return g.Value })
 }
 
-func (k *promises) observe(v View, l *leases, releases *lane) {
-	switch e, call := v.Event, v.Call; {
-	case e.Kind == trace.ReleaseCalled:
-		if v.Shutdown.Called && (k.outstanding() != nil || l.held(v) != nil) {
-			k.awaited = e.Op
-		}
-		if e.Promised {
-			k.end(facts.ReleaseOf(e))
-		}
-	case v.IsAnswer(e) && v.Request.Release && !v.Conn.SawFatal():
-		if o := releases.find(v.Request.MatchKey); o == nil || o.called {
-			k.end(v.Request.MatchKey)
-		}
-	case e.Kind != trace.OutcomeReached || call == nil:
-	case e.Outcome == trace.Granted && call.Promised:
-		isFirst := k.grants.Find(call.GrantKey(e.Token)) == nil
-		*k.grants.Add(call.GrantKey(e.Token)) = isFirst && !call.Overtaken
-	case e.Op == k.awaited && e.Cause == trace.CauseClosed && !hasStopped(v):
-		v.Fail(rule.ShutDown, call.Called,
-			"this call came while Close was waiting for a lock's holder; Close began %s, and its limit is %s",
-			v.Ago(v.Shutdown.CalledAt), limitText(v, drainLimit(v)))
-	}
+// add records that call, which has just received grant, promises to release it.
+func (k *promises) add(call *facts.Call, grant facts.MatchKey) {
+	isFirst := k.grants.Find(grant) == nil
+	*k.grants.Add(grant) = isFirst && !call.Overtaken
 }
 
 // end ends the promise to release grant, unless the grant may have more than one promise.
@@ -54,12 +30,7 @@ func (k *promises) end(grant facts.MatchKey) {
 	}
 }
 
-func (k *promises) endStep() { k.awaited = 0 }
-
-func (k *promises) copyFrom(src *promises) {
-	k.grants = append(k.grants[:0], src.grants...)
-	k.awaited = src.awaited
-}
+func (k *promises) copyFrom(src *promises) { k.grants = append(k.grants[:0], src.grants...) }
 
 func (k *promises) encode(e *facts.Encoder) {
 	e.Uints(uint64(len(k.grants)))

@@ -22,8 +22,7 @@ type queue struct {
 // followUp returns how long Close waits for a grant that a release has caused.
 func followUp(o *demux.Options) trace.Time { return closeStall(o) / 1000 }
 
-// observe processes the current event. It must run before lane.observe.
-func (k *queue) observe(v View, l *lane, p *promises) {
+func (k *queue) observe(v View, g *grants) {
 	if !v.Shutdown.Called || !v.IsAnswer(v.Event) || v.Request.IsLeaderCheck() {
 		return
 	}
@@ -35,14 +34,14 @@ func (k *queue) observe(v View, l *lane, p *promises) {
 			k.earliest = facts.Later(k.earliest, v.Now().Add(closeStall(v.Options)-facts.Resolution))
 		}
 	case v.Request.Release:
-		k.noteReleased(v, l, p)
+		k.noteReleased(v, g)
 	}
 }
 
 // noteReleased processes the reply to a release.
-func (k *queue) noteReleased(v View, l *lane, p *promises) {
-	if own := l.find(v.Request.MatchKey); own != nil && !own.called {
-		may, must := waitsBesides(v, own, l, p)
+func (k *queue) noteReleased(v View, g *grants) {
+	if own := g.releases.findOrphan(v.Request.MatchKey); own != nil {
+		may, must := waitsBesides(v, own, g)
 		if !must {
 			k.earliest = facts.Moment{}
 		}
@@ -62,32 +61,32 @@ func (k *queue) noteReleased(v View, l *lane, p *promises) {
 
 // waitsBesides reports whether Close may, and whether it must, wait for anything but the given orphan and the next
 // grant: for CloseGrace, another orphan, or a release for which its deadline leaves time.
-func waitsBesides(v View, own *entry, l *lane, p *promises) (may, must bool) {
+func waitsBesides(v View, own *release, g *grants) (may, must bool) {
 	since := v.Shutdown.CalledAt
 	mayHaveTime, hasTime := !v.HasPassed(since, drainLimit(v)), !v.MayHavePassed(since, drainLimit(v))
-	may = !v.HasPassed(since, v.CloseGrace) || mayHaveTime && len(p.grants) > 0
-	must = !v.MayHavePassed(since, v.CloseGrace) || hasTime && p.outstanding() != nil
-	for i := range l.entries {
-		if o := &l.entries[i]; o != own && o.settledIn == 0 {
-			may = may || !o.called || mayHaveTime
-			must = must || (!o.called || hasTime) && o.isPending(v)
+	may = !v.HasPassed(since, v.CloseGrace) || mayHaveTime && len(g.promises.grants) > 0
+	must = !v.MayHavePassed(since, v.CloseGrace) || hasTime && g.promises.outstanding() != nil
+	for i := range g.releases.entries {
+		if r := &g.releases.entries[i]; r != own && !r.settled {
+			may = may || !r.called || mayHaveTime
+			must = must || (!r.called || hasTime) && r.isPending(v)
 		}
 	}
 	return may, must
 }
 
 // mustWait reports whether Close must still wait for a grant, or for an orphan's release.
-func (k *queue) mustWait(v View, l *lane) bool {
+func (k *queue) mustWait(v View, rs *releases) bool {
 	if v.Highest >= k.earliest.Reading || k.earliest.Step == 0 {
 		return false
 	}
-	isOrphan := func(o *entry) bool { return !o.called && o.isPending(v) }
-	return !v.MayHavePassed(v.Shutdown.CalledAt, longestClose(v)) && (hasAbandoned(v) || facts.Any(l.entries, isOrphan))
+	isOrphan := func(r *release) bool { return !r.called && r.isPending(v) }
+	return !v.MayHavePassed(v.Shutdown.CalledAt, longestClose(v)) && (hasAbandoned(v) || facts.Any(rs.entries, isOrphan))
 }
 
 // mayWait is like mustWait, but reports whether Close may wait. It disregards longestClose.
-func (k *queue) mayWait(v View, l *lane) bool {
-	return !v.HasPassed(k.latest, 0) && (awaitsAcquire(&v.Client) || l.countOrphans() > 0)
+func (k *queue) mayWait(v View, rs *releases) bool {
+	return !v.HasPassed(k.latest, 0) && (awaitsAcquire(&v.Client) || rs.countOrphans() > 0)
 }
 
 // hasAbandoned reports whether an acquire is in flight on a connection that the core must keep.
