@@ -1,8 +1,6 @@
 package contract
 
 import (
-	"slices"
-
 	"ticketing/checker/internal/check"
 	"ticketing/checker/internal/facts"
 	"ticketing/client/wire"
@@ -85,10 +83,10 @@ func (k *cancels) check(v *check.View) {
 		conn := v.FindConn(c.conn)
 		c.ended = c.ended || conn == nil || conn.Down
 	}
-	k.open = slices.DeleteFunc(k.open, func(c cancel) bool { return c.ended && v.HasReacted(c.at) })
+	k.open = facts.RemoveAll(k.open, func(c *cancel) bool { return c.ended && v.HasReacted(c.at) })
 	k.followUse(v)
 
-	k.open = slices.DeleteFunc(k.open, func(c cancel) bool {
+	k.open = facts.RemoveAll(k.open, func(c *cancel) bool {
 		since := c.at
 		if v.Traits.CancelGrace > 0 {
 			since = facts.Later(since, k.usedAt)

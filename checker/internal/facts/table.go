@@ -62,6 +62,22 @@ func Remove[E any](list []E, element *E) []E {
 	return slices.Delete(list, i, i+1)
 }
 
+// RemoveAll deletes the matching elements of list, and returns the shortened list. Unlike slices.DeleteFunc, it does
+// not copy each element to test it.
+func RemoveAll[E any](list []E, matches func(*E) bool) []E {
+	kept := 0
+	for i := range list {
+		if matches(&list[i]) {
+			continue
+		}
+		if kept != i {
+			list[kept] = list[i]
+		}
+		kept++
+	}
+	return list[:kept]
+}
+
 // First returns a pointer to the first matching element of list, or nil. Unlike slices.IndexFunc, it does not copy the
 // elements.
 func First[E any](list []E, matches func(*E) bool) *E {

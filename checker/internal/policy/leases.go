@@ -1,10 +1,6 @@
 package policy
 
-import (
-	"slices"
-
-	"ticketing/checker/internal/facts"
-)
+import "ticketing/checker/internal/facts"
 
 // leases tracks each lock from its grant until a release is answered or the lease is over. Close must wait for the
 // locks that callers hold, and report all that are left (rule shut-down). A release must outlast its lease (rule
@@ -74,7 +70,7 @@ func (k *leases) noteReply(v View, grant facts.MatchKey) {
 
 // add records that a caller received grant in the current event.
 func (k *leases) add(v View, grant facts.MatchKey) {
-	k.grants = slices.DeleteFunc(k.grants, func(g facts.Entry[lease]) bool { return g.Value.isOver(v) })
+	k.grants = facts.RemoveAll(k.grants, func(g *facts.Entry[lease]) bool { return g.Value.isOver(v) })
 	end := v.Now().Add(facts.Millis(v.Event.Lease))
 	*k.grants.Add(grant) = lease{end: end, held: true, tracked: true, known: true}
 	k.unreleased++
