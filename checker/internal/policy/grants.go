@@ -20,6 +20,7 @@ type grants struct {
 
 // record applies the current event.
 func (k *grants) record(v View) {
+	k.releases.followRequests(v)
 	switch e, call := v.Event, v.Call; {
 	case v.Orphan != nil:
 		k.leases.addOrphan(v, v.Orphan)
