@@ -1,6 +1,9 @@
 package facts
 
-import "slices"
+import (
+	"slices"
+	"sort"
+)
 
 // A Table maps match keys to values. It is a slice sorted by ID and then by lock key, so unlike a map it is ordered and
 // cheap to copy.
@@ -17,16 +20,8 @@ type Entry[V any] struct {
 
 // search returns the index of key in the table, or the index where it would be inserted.
 func (t Table[V]) search(key MatchKey) int {
-	low, high := 0, len(t)
-	for low < high {
-		middle := (low + high) / 2
-		if e := &t[middle]; e.ID < key.ID || e.ID == key.ID && e.Key < key.Key {
-			low = middle + 1
-		} else {
-			high = middle
-		}
-	}
-	return low
+	// slices.BinarySearchFunc would copy each entry and is not inlined, which costs a sweep several percent.
+	return sort.Search(len(t), func(i int) bool { return t[i].ID > key.ID || t[i].ID == key.ID && t[i].Key >= key.Key })
 }
 
 // Find returns a pointer to the value for key, or nil. The pointer is valid until the next Add or Delete.
