@@ -1,8 +1,8 @@
 package network
 
 import (
+	"ticketing/model/state"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/state"
 )
 
 // conn is the state of one connection. Its arrays are indexed by Side.

@@ -3,9 +3,9 @@ package network
 import (
 	"ticketing/model/fault"
 	"ticketing/model/probe"
+	"ticketing/model/state"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/state"
 )
 
 // Offsets of a connection's queue slots, which start at base + slotsPerConn*Conn.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"ticketing/model/state"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/state"
 )
 
 // pipe is one direction of a connection. It holds the bytes that were accepted but not yet delivered.

@@ -9,7 +9,7 @@
 //
 // The subdirectories form layers. Each layer imports only the layers listed before it:
 //
-//	engine                      random choices, the clock, state encoding, the lock server
+//	engine                      random choices, the clock, the lock server
 //	adapter                     adapters that connect clients to the simulator
 //	property, spec, summary     types that describe a run and its result
 //	internal                    the event loop, the history recorder, scenarios

@@ -40,7 +40,7 @@ var rules = []struct{ packages, mayImport patterns }{
 const (
 	shipped = "client client/demux client/wire client/internal/... model/probe"
 	facts   = "checker/internal/facts checker/internal/check"
-	leaves  = "sim/engine/choice sim/engine/clock sim/engine/state"
+	leaves  = "model/state sim/engine/choice sim/engine/clock"
 )
 
 // layers lists the sim directories from lowest to highest, followed by cmd. A package may import only from its own

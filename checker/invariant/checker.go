@@ -217,9 +217,10 @@ func (c *Checker) CopyFrom(src *Checker) {
 // same verdicts on all later events. The model checker does not simulate slow clients, late wakeups or healthy periods
 // between fault bursts, so the encoding omits the related state.
 func (c *Checker) AppendState(now trace.Time, readings [trace.MaxClients]trace.Time, dst []byte) []byte {
-	e := facts.Encoder{Dst: dst}
+	var e facts.Encoder
+	e.Dst = dst
 	c.server.encode(now, &e)
-	e.Uints(uint64(c.found.Score.Broken))
+	e.Uint(uint64(c.found.Score.Broken))
 	for i := range c.count {
 		cl := &c.clients[i]
 		e = cl.view.Encoder(readings[i], e.Dst)

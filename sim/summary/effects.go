@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"ticketing/client/wire"
+	"ticketing/model/state"
 	"ticketing/model/trace"
-	"ticketing/sim/engine/state"
 )
 
 // Effects counts the disruptions observed in traces, regardless of which fault caused them. Only acquires and releases

@@ -178,16 +178,16 @@ func (k *cancels) copyFrom(src *cancels) {
 }
 
 func (k *cancels) encode(e *facts.Encoder) {
-	e.Uints(uint64(len(k.open)))
+	e.Uint(uint64(len(k.open)))
 	if len(k.open) > 0 {
-		e.Flags(k.inUse)
+		e.Bool(k.inUse)
 		e.Timer(k.usedAt, e.Traits.CancelGrace)
 	}
 	for i := range k.open {
 		c := &k.open[i]
 		e.ConnID(c.conn)
 		e.MatchKey(c.request)
-		e.Flags(c.required)
+		e.Bool(c.required)
 		e.Timer(c.at, e.Traits.CancelGrace)
 	}
 }

@@ -269,10 +269,10 @@ func (k *unwritten) copyFrom(src *unwritten) {
 }
 
 func (k *unwritten) encode(e *facts.Encoder) {
-	e.Uints(uint64(len(k.acquires)), uint64(len(k.withdrawn)))
+	e.Uint(uint64(len(k.acquires)), uint64(len(k.withdrawn)))
 	for _, a := range k.acquires {
 		e.MatchKey(a.MatchKey)
-		e.Flags(a.Value.mayAppear)
+		e.Bool(a.Value.mayAppear)
 	}
 	for _, w := range k.withdrawn {
 		e.MatchKey(w.MatchKey)

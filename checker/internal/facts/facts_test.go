@@ -18,6 +18,6 @@ func TestJumpBeforeTheFirstStep(t *testing.T) {
 
 func TestNinthFlagPanics(t *testing.T) {
 	var e Encoder
-	e.Flags(make([]bool, 8)...)
-	require.Panics(t, func() { e.Flags(make([]bool, 9)...) })
+	e.Bool(make([]bool, 8)...)
+	require.Panics(t, func() { e.Bool(make([]bool, 9)...) })
 }

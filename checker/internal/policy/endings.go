@@ -110,9 +110,9 @@ func (r *ending) checkReport(v View, grant facts.MatchKey) {
 func (k *endings) copyFrom(src *endings) { k.releases = append(k.releases[:0], src.releases...) }
 
 func (k *endings) encode(e *facts.Encoder) {
-	e.Uints(uint64(len(k.releases)))
+	e.Uint(uint64(len(k.releases)))
 	for _, r := range k.releases {
 		e.MatchKey(r.MatchKey)
-		e.Flags(r.Value.goesOn, r.Value.isFirst)
+		e.Bool(r.Value.goesOn, r.Value.isFirst)
 	}
 }

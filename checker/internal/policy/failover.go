@@ -82,7 +82,7 @@ func (k *failover) check(v View, conn *facts.Conn) {
 
 func (k *failover) encode(e *facts.Encoder, o *demux.Options) {
 	timeout := k.timeout(o)
-	e.Uints(uint64(timeout.least), uint64(timeout.most))
+	e.Uint(uint64(timeout.least), uint64(timeout.most))
 	e.Timer(k.waitsSince, timeout.least)
 	for i := range e.Conns {
 		if conn := &e.Conns[i]; e.Shutdown.Called && !conn.Admitted && !conn.Down {

@@ -52,7 +52,7 @@ func (w *wait) mayBeOver(v View, span trace.Time) bool {
 func (w *wait) isOver(v View, span trace.Time) bool { return w.must && v.HasPassed(w.mustSince, span) }
 
 func (w *wait) encode(e *facts.Encoder, span trace.Time) {
-	e.Flags(w.may, w.must)
+	e.Bool(w.may, w.must)
 	if w.may {
 		e.Timer(w.maySince, span)
 	}
@@ -178,10 +178,10 @@ func (k *graces) copyFrom(src *graces) {
 }
 
 func (k *graces) encode(e *facts.Encoder, o *demux.Options) {
-	e.Uints(uint64(len(k.open)))
+	e.Uint(uint64(len(k.open)))
 	for i := range k.open {
 		e.MatchKey(k.open[i].MatchKey)
-		e.Flags(k.open[i].certain)
+		e.Bool(k.open[i].certain)
 	}
 	k.unused.encode(e, o.Grace+o.CancelGrace)
 	k.pause.encode(e, o.CancelGrace)

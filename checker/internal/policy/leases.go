@@ -121,10 +121,10 @@ func (k *leases) copyFrom(src *leases) {
 
 func (k *leases) encode(e *facts.Encoder) {
 	e.Timer(k.forgotten, 0)
-	e.Uints(uint64(k.unreleased), uint64(len(k.grants)))
+	e.Uint(uint64(k.unreleased), uint64(len(k.grants)))
 	for _, g := range k.grants {
 		e.MatchKey(g.MatchKey)
-		e.Flags(g.Value.held, g.Value.tracked, g.Value.known)
+		e.Bool(g.Value.held, g.Value.tracked, g.Value.known)
 		e.Timer(g.Value.end, 0)
 	}
 }

@@ -33,9 +33,9 @@ func (k *promises) end(grant facts.MatchKey) {
 func (k *promises) copyFrom(src *promises) { k.grants = append(k.grants[:0], src.grants...) }
 
 func (k *promises) encode(e *facts.Encoder) {
-	e.Uints(uint64(len(k.grants)))
+	e.Uint(uint64(len(k.grants)))
 	for _, g := range k.grants {
 		e.MatchKey(g.MatchKey)
-		e.Flags(g.Value)
+		e.Bool(g.Value)
 	}
 }

@@ -5,9 +5,9 @@ import (
 
 	"ticketing/client/demux"
 	"ticketing/model/probe"
+	"ticketing/model/state"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/engine/state"
 )
 
 // A Client runs one [demux.Core] in a simulation. It implements [adapter.Client], [adapter.Attributor],

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"ticketing/client/wire"
+	"ticketing/model/state"
 	"ticketing/model/wire04"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/state"
 )
 
 // Options sets a server's limits and policies. The limits have no defaults.

@@ -3,8 +3,8 @@ package server
 import (
 	"slices"
 
+	"ticketing/model/state"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/state"
 )
 
 // CopyFrom makes s a deep copy of src, except for Host. It reuses the memory of s.

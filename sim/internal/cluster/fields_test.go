@@ -63,7 +63,7 @@ func TestEveryFieldIsCopiedAndEncoded(t *testing.T) {
 			t.Error(problem)
 		}
 		if t.Failed() {
-			t.Log("see go doc ./sim/engine/state; the core's fields are encoded in client/demux/encode.go")
+			t.Log("see go doc ./model/state; the core's fields are encoded in client/demux/encode.go")
 		}
 	}()
 

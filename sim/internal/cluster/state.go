@@ -3,10 +3,10 @@ package cluster
 import (
 	"bytes"
 
+	"ticketing/model/state"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/state"
 	"ticketing/sim/internal/cluster/clients"
 	"ticketing/sim/property"
 )

@@ -15,10 +15,10 @@ package clients
 
 import (
 	"ticketing/client/wire"
+	"ticketing/model/state"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/state"
 	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/cluster/env"
 	"ticketing/sim/internal/cluster/servers"

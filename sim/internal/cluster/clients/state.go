@@ -2,9 +2,9 @@ package clients
 
 import (
 	"ticketing/model/fault"
+	"ticketing/model/state"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
-	"ticketing/sim/engine/state"
 )
 
 // CopyFrom makes cs a deep copy of src, reusing existing processes and buffers.

@@ -16,11 +16,11 @@ package env
 import (
 	"ticketing/model/fault"
 	"ticketing/model/probe"
+	"ticketing/model/state"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/state"
 	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/cluster/frames"
 )

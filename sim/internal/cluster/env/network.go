@@ -2,10 +2,10 @@ package env
 
 import (
 	"ticketing/model/fault"
+	"ticketing/model/state"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/engine/state"
 	"ticketing/sim/internal/cluster/frames"
 )
 

@@ -2,10 +2,10 @@ package env
 
 import (
 	"ticketing/model/fault"
+	"ticketing/model/state"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/state"
 )
 
 // A pause suspends a process, as garbage collection or a frozen virtual machine would. The process's timers and input

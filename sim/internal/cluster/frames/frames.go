@@ -13,9 +13,9 @@ import (
 	"maps"
 
 	"ticketing/client/wire"
+	"ticketing/model/state"
 	"ticketing/model/trace"
 	"ticketing/model/wire03"
-	"ticketing/sim/engine/state"
 	"ticketing/sim/internal/cluster/config"
 )
 

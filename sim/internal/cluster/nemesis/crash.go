@@ -1,7 +1,7 @@
 package nemesis
 
 import (
-	"ticketing/sim/engine/state"
+	"ticketing/model/state"
 	"ticketing/sim/internal/cluster/env"
 )
 

@@ -11,8 +11,8 @@
 package nemesis
 
 import (
+	"ticketing/model/state"
 	"ticketing/model/trace"
-	"ticketing/sim/engine/state"
 	"ticketing/sim/internal/cluster/clients"
 	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/cluster/env"

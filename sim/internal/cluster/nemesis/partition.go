@@ -2,9 +2,9 @@ package nemesis
 
 import (
 	"ticketing/model/fault"
+	"ticketing/model/state"
 	"ticketing/model/trace"
 	"ticketing/network"
-	"ticketing/sim/engine/state"
 	"ticketing/sim/internal/cluster/env"
 )
 

@@ -22,11 +22,11 @@ package servers
 import (
 	"ticketing/client/wire"
 	"ticketing/model/fault"
+	"ticketing/model/state"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/engine/clock"
 	"ticketing/sim/engine/server"
-	"ticketing/sim/engine/state"
 	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/cluster/env"
 )

@@ -2,7 +2,7 @@ package workload
 
 import (
 	"ticketing/model/fault"
-	"ticketing/sim/engine/state"
+	"ticketing/model/state"
 )
 
 // CopyFrom copies src's state into w when the cluster is cloned.

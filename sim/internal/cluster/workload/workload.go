@@ -23,10 +23,10 @@ package workload
 
 import (
 	"ticketing/model/fault"
+	"ticketing/model/state"
 	"ticketing/model/trace"
 	"ticketing/network"
 	"ticketing/sim/engine/clock"
-	"ticketing/sim/engine/state"
 	"ticketing/sim/internal/cluster/clients"
 	"ticketing/sim/internal/cluster/config"
 	"ticketing/sim/internal/cluster/env"

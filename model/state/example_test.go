@@ -3,7 +3,7 @@ package state_test
 import (
 	"fmt"
 
-	"ticketing/sim/engine/state"
+	"ticketing/model/state"
 )
 
 func Example() {
