@@ -66,8 +66,8 @@ func (w *holderWatch) observe(e *trace.Event) {
 	case e.Kind == trace.OutcomeReached && e.Outcome == trace.Granted:
 		next := w.acquires[call]
 		next.token = e.Token
-		if e.Deadline != 0 {
-			next.lease = max(next.lease, e.Local-next.local+e.Deadline-trace.Millisecond)
+		if e.Valid != 0 {
+			next.lease = max(next.lease, e.Local-next.local+e.Valid-trace.Millisecond)
 		}
 		next.until = next.written + next.lease/trace.Millisecond*trace.Time(1e6-w.driftPPM)
 		w.holds = slices.DeleteFunc(w.holds, func(h hold) bool { return h.until <= e.At })

@@ -208,7 +208,8 @@ type Event struct {
 	Conn        ConnID
 
 	Op       OpID  // the call; 0 in a release frame means the client is releasing an orphan
-	Deadline Time  // time until the caller's deadline, or a grant's reported validity period; 0 means none
+	Deadline Time  // time until the caller's deadline; 0 means none
+	Valid    Time  // a grant's remaining validity, according to the client; 0 if not reported
 	Recovery uint8 // for recovery-phase acquires, the attempts remaining, including this one; otherwise 0
 	Outcome  Outcome
 	Cause    Cause

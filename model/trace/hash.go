@@ -16,7 +16,7 @@ func (e *Event) Hash(before uint64) uint64 {
 	ended := uint64(e.Outcome)<<56 ^ uint64(e.Cause)<<48 ^ uint64(e.Attempts)<<32 ^ uint64(uint32(e.Size))
 	where := uint64(uint16(e.Client))<<48 ^ uint64(uint16(e.Node))<<32 ^ uint64(uint16(e.Key))<<16 ^
 		uint64(e.Incarnation)
-	times := uint64(e.Timer) ^ uint64(e.Deadline) ^ uint64(e.Pause) ^ uint64(e.Jump)
+	times := uint64(e.Timer) ^ uint64(e.Deadline) ^ uint64(e.Valid) ^ uint64(e.Pause) ^ uint64(e.Jump)
 	owner := e.Owner.N ^ e.ID<<24 ^ uint64(uint16(e.Owner.Client))<<48
 
 	sum := fold(uint64(e.At)^0x9e3779b97f4a7c15, what^0xd6e8feb86659fd93)

@@ -331,8 +331,8 @@ func (e *Event) onText() string {
 // outcomeText describes the outcome of an OutcomeReached event, with its token, lease or cause.
 func (e *Event) outcomeText() string {
 	switch {
-	case e.Outcome == Granted && e.Deadline > 0:
-		return fmt.Sprintf("granted, token %d, valid for %s", e.Token, Span(e.Deadline))
+	case e.Outcome == Granted && e.Valid > 0:
+		return fmt.Sprintf("granted, token %d, valid for %s", e.Token, Span(e.Valid))
 	case e.Outcome == Granted:
 		return fmt.Sprintf("granted, token %d, lease %d ms", e.Token, e.Lease)
 	case e.Cause != CauseNone:

@@ -16,7 +16,8 @@ type EventRef struct {
 	Size  uint32
 
 	wait, lease            uint32
-	at, local, deadline    trace.Time
+	at, local              trace.Time
+	deadline, valid        trace.Time
 	op                     trace.OpID
 	id, owner, offset      uint64
 	key, node, ownerClient int16
@@ -31,7 +32,7 @@ type EventRef struct {
 func RefTo(e *trace.Event) EventRef {
 	return EventRef{
 		Step: e.Step, Conn: e.Conn, Token: e.Token, Size: uint32(e.Size), Kind: e.Kind, Frame: e.Frame,
-		wait: e.Wait, lease: e.Lease, at: e.At, local: e.Local, deadline: e.Deadline, op: e.Op,
+		wait: e.Wait, lease: e.Lease, at: e.At, local: e.Local, deadline: e.Deadline, valid: e.Valid, op: e.Op,
 		id: e.ID, owner: e.Owner.N, offset: e.Offset, key: e.Key, node: e.Node, ownerClient: e.Owner.Client,
 		leaderCheck: e.LeaderCheck, failed: e.Failed, Outcome: e.Outcome,
 	}
@@ -43,7 +44,7 @@ func RefOfKind(kind trace.Kind) EventRef { return EventRef{Kind: kind} }
 // EventOf reconstructs the event that m refers to. Fields that m does not store are left zero.
 func (c *Client) EventOf(m *EventRef) *trace.Event {
 	return &trace.Event{
-		Client: c.Index, At: m.at, Deadline: m.deadline, Step: m.Step, Conn: m.Conn, Op: m.op,
+		Client: c.Index, At: m.at, Deadline: m.deadline, Valid: m.valid, Step: m.Step, Conn: m.Conn, Op: m.op,
 		ID: m.id, Owner: trace.Owner{Client: m.ownerClient, N: m.owner}, Token: m.Token, Offset: m.offset,
 		Wait: m.wait, Lease: m.lease, Size: int(m.Size),
 		Key: m.key, Node: m.node, Kind: m.Kind, Frame: m.Frame, LeaderCheck: m.leaderCheck, Failed: m.failed,

@@ -101,7 +101,7 @@ func (w *Workload) emitOutcome(c int, v *caller, result *adapter.Effect) {
 	e.Cause = result.Cause
 	e.Token = result.Token
 	e.Lease = result.Lease
-	e.Deadline = result.Valid // the grant's remaining validity, according to the client
+	e.Valid = result.Valid
 	e.Attempts = result.Attempts
 	if v != nil && result.Outcome == trace.Granted && result.Lease == 0 {
 		// Reporting the lease is optional. Default to the requested lease, which is what the server grants.

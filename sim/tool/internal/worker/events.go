@@ -31,7 +31,7 @@ type eventNumbers struct {
 func (n *eventNumbers) copyFields(e *trace.Event, word, data, reason *int) {
 	n.next = 0
 	copyNumbers(n, &e.Step)
-	copyNumbers(n, &e.At, &e.Local, &e.Deadline, &e.Timer, &e.Pause, &e.Jump)
+	copyNumbers(n, &e.At, &e.Local, &e.Deadline, &e.Valid, &e.Timer, &e.Pause, &e.Jump)
 	copyNumbers(n, &e.Kind)
 	copyNumbers(n, &e.Client, &e.Node, &e.Key, &e.Owner.Client)
 	copyNumbers(n, &e.Conn)
