@@ -85,6 +85,16 @@ func TestLossOfAConnectionInUse(t *testing.T) {
 	}
 }
 
+// While the leader is unreachable, an error quotes its latest failure, not its first or another node's.
+func TestLatestFailureOfTheLeader(t *testing.T) {
+	l := idleLoop(t, Options{Addrs: []string{"n1:1", "n2:1"}})
+	l.calls.put(1, newCall())
+	l.fail(newConn(l, 1, "n1:1"), demux.ReasonLost, nil, errors.New("refused"))
+	l.fail(newConn(l, 2, "n1:1"), demux.ReasonLost, nil, errors.New("unreachable"))
+	l.fail(newConn(l, 3, "n2:1"), demux.ReasonMoved, []byte("n1:1"), nil)
+	require.Equal(t, "the connection to n1:1 failed: unreachable", l.explain().text)
+}
+
 // Only the end of the stream shows that the node closed the connection.
 func TestNetworkErrorAfterPartOfAChallenge(t *testing.T) {
 	l := idleLoop(t, Options{})
