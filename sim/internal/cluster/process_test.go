@@ -17,6 +17,7 @@ import (
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/simtest/seedtest"
+	"ticketing/sim/spec"
 )
 
 // play runs one seed of a scenario to its end and passes each event to watch.
@@ -28,6 +29,38 @@ func play(c *cluster.Cluster, s *scenario.Scenario, seed uint64, watch func(*tra
 	c.Reset(&p, &src)
 	for c.Step() {
 	}
+}
+
+// A crash must drop the requests that a node has yet to commit. A slow node has such a backlog.
+func TestCrashedNodeDoesNothing(t *testing.T) {
+	c := cluster.New(core.Default)
+	swarm, _ := scenario.Find("swarm")
+	backlogs := 0
+	seedtest.Find(t, 5000, "brings the crashes with a backlog to 20", func(seed uint64) bool {
+		down, slow := int16(trace.None), int16(trace.None)
+		c.SetTrace(func(e *trace.Event) {
+			switch {
+			case e.Fault == fault.SlowNode:
+				slow = e.Node
+			case e.Kind == trace.NodeCrashed:
+				down = e.Node
+				if down == slow {
+					backlogs++
+				}
+			case e.Kind == trace.NodeRestarted:
+				down, slow = trace.None, trace.None
+			case down != trace.None && e.Kind != trace.DialStarted:
+				require.NotEqual(t, down, e.Node, "seed %d: %v", seed, e)
+			}
+		})
+
+		var src choice.Seeded
+		src.Reset(seed)
+		p := swarm.Draw(&src, core.Default, spec.Spec{Ops: 64, Faults: "nemesis.crash,server.slow=0.5,others=0"})
+		for c.Reset(&p, &src); c.Step(); {
+		}
+		return backlogs >= 20
+	})
 }
 
 // TestPausedProcessDoesNothing checks that a paused process emits no events and is eventually resumed.
