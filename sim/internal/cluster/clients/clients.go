@@ -50,6 +50,9 @@ type Clients struct {
 
 // Callers makes the calls of every client c. Package workload implements it, and documents the methods.
 type Callers interface {
+	// A process is about to start.
+	MayCancel() bool
+
 	// A call, or one of a retry helper's attempts, begins or ends.
 	Completed(c int, result *adapter.Effect)
 	AttemptBegan(c int, attempt *adapter.Effect)

@@ -3,7 +3,6 @@ package clients
 import (
 	"errors"
 	"io"
-	"slices"
 
 	"ticketing/model/fault"
 	"ticketing/model/trace"
@@ -48,7 +47,7 @@ func (cs *Clients) Start(c int) {
 		Tuning:    cs.p.Tuning,
 		OpShift:   cs.p.OpShift,
 		Scope:     cs.p.IsScope(),
-		NoCancel:  !cs.mayCancel(),
+		NoCancel:  !cs.callers.MayCancel(),
 		Source:    currentSource{cs.env.Env},
 		Probes:    cs.env.Probes,
 
@@ -74,12 +73,6 @@ type currentSource struct{ env *env.Env }
 
 // Choose implements choice.Source.
 func (s currentSource) Choose(l choice.Label, n int) int { return s.env.Source.Choose(l, n) }
-
-// mayCancel reports whether any fault that cancels a call is enabled in this run.
-func (cs *Clients) mayCancel() bool {
-	return slices.ContainsFunc([]fault.Fault{fault.Cancel, fault.CancelAtGrant, fault.CancelRelease, fault.LateCancel},
-		cs.env.Enabled)
-}
 
 // MayCrash reports whether Crash may be called for client c: it is not closing, and has not restarted too often.
 func (cs *Clients) MayCrash(c int) bool {

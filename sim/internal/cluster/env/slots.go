@@ -12,7 +12,7 @@ import (
 // one. The queue knows slots only by ID.
 
 // A SlotKind identifies the purpose of an event queue slot. Slot IDs are assigned in order of kind, so reordering the
-// constants would break replay files.
+// constants would break replay files. A new kind can go anywhere before networkSlot.
 type SlotKind int
 
 // The kinds of slot. Each comment says what happens when a slot fires.

@@ -9,6 +9,7 @@
 // A reply can be late for these reasons:
 //
 //   - The lock is held, so the acquire waits in its queue (package server).
+//   - A new leader restarts every queued acquire's wait, and may lengthen it (server.Server.BecomeLeader).
 //   - Every commit takes time, and a slow node takes much longer (slow.go).
 //   - The node commits later requests first, or holds back a committed reply (reorder.go).
 //   - The node is late with its challenge, so the client cannot send the request (handshake.go).

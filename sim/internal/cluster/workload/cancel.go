@@ -2,6 +2,7 @@ package workload
 
 import (
 	"cmp"
+	"slices"
 
 	"ticketing/model/fault"
 	"ticketing/model/trace"
@@ -20,6 +21,16 @@ import (
 //   - DoneContext: before the call starts (maybeEndContext).
 //
 // A deadline is different: it is an argument of the call, and the client must notice that it has passed.
+//
+// To cancel at another moment, schedule the caller's turn from there, as MaybeCancelAtGrant does. The methods of
+// clients.Callers report such moments; for example, NoteWritten reports that an acquire's write has started.
+
+// cancellingFaults lists the faults that cancel a call after it has started.
+var cancellingFaults = []fault.Fault{fault.Cancel, fault.CancelAtGrant, fault.CancelRelease, fault.LateCancel}
+
+// MayCancel reports whether a caller can still cancel a call in this run. If not, a client's calls get contexts that
+// cannot be cancelled; see adapter.Setup.NoCancel.
+func (w *Workload) MayCancel() bool { return slices.ContainsFunc(cancellingFaults, w.env.Enabled) }
 
 // maybeScheduleCancel may schedule the cancellation of the acquire that v is about to start. The fault is not recorded
 // yet, because the acquire may return first.
@@ -55,6 +66,9 @@ func (w *Workload) cancelRelease(v *caller) {
 
 // cancel makes v cancel the call identified by part. The trace attributes the cancellation to fault f.
 func (w *Workload) cancel(v *caller, part int, f fault.Fault) {
+	if !slices.Contains(cancellingFaults, f) { // A correct client could miss the cancellation, and be blamed for it.
+		panic("workload: cancellingFaults lacks " + f.String())
+	}
 	w.makeCall(v, &call{Kind: adapter.Cancel, Op: trace.OpOf(v.index, part), fault: f})
 }
 
