@@ -84,7 +84,7 @@ func printBrokenRules(t *tool, rows []bench.Row) {
 // benchError attaches the appropriate exit status to an error from [bench.Run].
 func benchError(err error) error {
 	if errors.Is(err, session.ErrWorker) {
-		return exitWith(exit.Internal, "%v", err)
+		return exit.With(exit.Internal, "%v", err)
 	}
 	failed, ok := errors.AsType[*bench.RunError](err)
 	if !ok {
@@ -93,5 +93,5 @@ func benchError(err error) error {
 	if err := session.Untestable(&failed.Result); err != nil {
 		return err
 	}
-	return verdictError(failed.Result.Verdict, fmt.Sprintf("%v; see: %s", err, report.ResultCommand(&failed.Result)))
+	return exit.WithVerdict(failed.Result.Verdict, fmt.Sprintf("%v; see: %s", err, report.ResultCommand(&failed.Result)))
 }

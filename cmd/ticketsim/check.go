@@ -180,11 +180,11 @@ func historyError(name string, v *checker.Result) error {
 	case f == nil:
 		return nil
 	case v.Verdict == checker.Invalid: // The user supplied the history, so this is bad input rather than a client bug.
-		return exitWith(exit.Usage, "%s: %s", name, f.Notes[0])
+		return exit.With(exit.Usage, "%s: %s", name, f.Notes[0])
 	case v.Verdict == checker.Violation:
-		return exitWith(exit.Violation, "%s: violation of %s", name, f.Property)
+		return exit.With(exit.Violation, "%s: violation of %s", name, f.Property)
 	}
-	return verdictError(sim.VerdictOf(f), name+": "+f.Notes[0])
+	return exit.WithVerdict(sim.VerdictOf(f), name+": "+f.Notes[0])
 }
 
 // print writes a verdict and flushes it, because the next file may take a while. Write errors are reported on exit.
@@ -202,11 +202,11 @@ func (c *checkCmd) print(t *tool, v *fileResult) {
 
 // printVerdict prints v and, unless it is a Pass, the command that reproduces it with the given flags.
 func printVerdict(w io.Writer, v *fileResult, flags ...string) {
-	grants := report.Plural(v.Grants, "grant")
+	grants := display.Plural(v.Grants, "grant")
 	if v.Grants == 0 {
 		grants = "no checkable grant"
 	}
-	fmt.Fprintf(w, "%s: %v; %s, %s\n", cmp.Or(v.File, "live"), v.Verdict, report.Plural(v.Ops, "operation"), grants)
+	fmt.Fprintf(w, "%s: %v; %s, %s\n", cmp.Or(v.File, "live"), v.Verdict, display.Plural(v.Ops, "operation"), grants)
 	for _, f := range v.Violations {
 		where := "lock " + history.KeyText(f.Key)
 		if f.Key == "" {

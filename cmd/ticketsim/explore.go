@@ -212,7 +212,7 @@ func (c *exploreCmd) search(t *tool, s *session.Session, scope sim.Spec) (*explo
 		return nil, fmt.Errorf("%s: %w", scope.Scenario, err)
 	}
 	if err != nil {
-		return nil, exitWith(exit.Internal, "%s: %v", scope.Scenario, err)
+		return nil, exit.With(exit.Internal, "%s: %v", scope.Scenario, err)
 	}
 	return &exploration{
 		Scope:      scope.Scenario,
@@ -238,7 +238,7 @@ func (c *exploreCmd) conclude(t *tool, s *session.Session, x *exploration) error
 	case x.Complete:
 		return nil
 	case v == nil:
-		return exitWith(exit.Unknown, "%s: %s", x.Scope, x.whyUnknown())
+		return exit.With(exit.Unknown, "%s: %s", x.Scope, x.whyUnknown())
 	}
 
 	run, err := v.Replay(s, x.spec)
@@ -259,7 +259,7 @@ func (c *exploreCmd) conclude(t *tool, s *session.Session, x *exploration) error
 		v.Notes = slices.Insert(v.Notes, 0,
 			"this path passes when replayed in isolation; check for memory that the cores leak or share")
 	} else if err != nil {
-		failure = exitWith(exit.Internal, "%s: %v", x.Scope, err)
+		failure = exit.With(exit.Internal, "%s: %v", x.Scope, err)
 	}
 	x.Command = c.command(x.Scope)
 	for _, note := range v.Notes {

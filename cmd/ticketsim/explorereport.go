@@ -12,8 +12,8 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/display"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/explore"
-	"ticketing/sim/tool/report"
 )
 
 // checksOf returns the names of the model checker's checks: first the ones the user selected, then the ones that are
@@ -70,7 +70,7 @@ func (x *exploration) whyUnknown() string {
 	switch {
 	case x.Limit == explore.LimitMemory:
 		return fmt.Sprintf("the worker process was killed or ran out of memory after %s; each state takes about "+
-			"20 bytes, so lower --max-states if memory is short", report.Plural(x.States, "state"))
+			"20 bytes, so lower --max-states if memory is short", display.Plural(x.States, "state"))
 	case x.Limit != explore.LimitNone:
 		return fmt.Sprintf("not all states were visited (%s)", x.reason())
 	case !x.GoalReached:
@@ -82,7 +82,7 @@ func (x *exploration) whyUnknown() string {
 // failure converts x.Violation to an error with an exit status.
 func (x *exploration) failure() error {
 	v := x.Violation
-	return verdictError(v.Verdict, fmt.Sprintf("%s: %v of %s", x.Scope, v.Verdict, v.Property))
+	return exit.WithVerdict(v.Verdict, fmt.Sprintf("%s: %v of %s", x.Scope, v.Verdict, v.Property))
 }
 
 func (x *exploration) print(t *tool) {
@@ -97,7 +97,7 @@ func (x *exploration) print(t *tool) {
 		headline("%s: unknown (%s), %s", x.Scope, x.reason(), done)
 	case x.Limit == explore.LimitMemory: // The worker died, so only the state count is available.
 		headline("%s: incomplete (%s), %s in %.1f s; see --max-states",
-			x.Scope, x.reason(), report.Plural(x.States, "state"), x.Seconds)
+			x.Scope, x.reason(), display.Plural(x.States, "state"), x.Seconds)
 		printSize(w, x.Bounds)
 		return
 	default:
@@ -115,7 +115,7 @@ func (x *exploration) print(t *tool) {
 		printRow(w, "collision", "probability %.1e that a fingerprint collision hid a state", x.Collision)
 	}
 	if x.stats {
-		number := report.FormatNumber[uint64]
+		number := display.FormatNumber[uint64]
 		printRow(w, "search", "%s steps, %s pruned by symmetry, depth %d, %s states/s, digest %016x",
 			number(x.Steps), number(x.Symmetric), x.Depth,
 			formatRate(x.States, time.Duration(x.Seconds*1e9)), x.Digest)
@@ -150,17 +150,17 @@ func idsOf(set rule.Set) []string {
 
 func effort(states, histories uint64, seconds float64) string {
 	return fmt.Sprintf("%s and %s in %.1f s",
-		report.Plural(states, "state"), report.Plural(histories, "distinct history"), seconds)
+		display.Plural(states, "state"), display.Plural(histories, "distinct history"), seconds)
 }
 
 func printSize(w io.Writer, s explore.Size) {
 	printRow(w, "bounds", "%s, %s, %s, %s per client, %s per caller",
-		report.Plural(s.Nodes, "node"), report.Plural(s.Keys, "key"), report.Plural(s.Clients, "client"),
-		report.Plural(s.Calls, "concurrent caller"), report.Plural(s.Rounds, "acquire"))
+		display.Plural(s.Nodes, "node"), display.Plural(s.Keys, "key"), display.Plural(s.Clients, "client"),
+		display.Plural(s.Calls, "concurrent caller"), display.Plural(s.Rounds, "acquire"))
 
 	label := "fault budgets"
 	for _, b := range s.Faults {
-		printRow(w, label, "at most %s per path: %s (%s)", report.Plural(b.Max, "time"), b.About, b.Fault)
+		printRow(w, label, "at most %s per path: %s (%s)", display.Plural(b.Max, "time"), b.About, b.Fault)
 		label = ""
 	}
 	if len(s.Faults) == 0 {
@@ -250,6 +250,6 @@ func (t *explorationTotal) print(to *tool) {
 	printRow(w, "not reached", "%s", listOrNone(slices.Concat(t.Missed.Rules, t.Missed.Others)))
 	printCannotFail(w, t.CannotFail)
 	if t.Skipped > 0 {
-		printRow(w, "skipped", "%s; see --all", report.Plural(t.Skipped, "large scope"))
+		printRow(w, "skipped", "%s; see --all", display.Plural(t.Skipped, "large scope"))
 	}
 }

@@ -104,11 +104,11 @@ func (c *liveCmd) record(t *tool, o client.Options) (*live.Result, error) {
 
 	switch {
 	case errors.Is(err, live.ErrStuck):
-		return r, exitWith(exit.Violation, "live: %v", err)
+		return r, exit.With(exit.Violation, "live: %v", err)
 	case errors.Is(err, live.ErrUnreachable):
-		return r, exitWith(exit.Unknown, "%v", err)
+		return r, exit.With(exit.Unknown, "%v", err)
 	case errors.Is(err, live.ErrSecret):
-		return r, exitWith(exit.Unknown, "%v: check --secret-file or TICKETSIM_SECRET", err)
+		return r, exit.With(exit.Unknown, "%v: check --secret-file or TICKETSIM_SECRET", err)
 	}
 	return r, err
 }
@@ -178,7 +178,7 @@ func (c *liveCmd) check(t *tool, r *live.Result, runErr error) error {
 	v := fileResult{File: c.Out, Result: checkHistory(checker.New(), h)}
 	p.end()
 	if v.Verdict == checker.Invalid {
-		err := exitWith(exit.Internal, "live: the recorded history is malformed: %s", v.Evidence[0])
+		err := exit.With(exit.Internal, "live: the recorded history is malformed: %s", v.Evidence[0])
 		return errors.Join(err, runErr)
 	}
 
@@ -187,9 +187,9 @@ func (c *liveCmd) check(t *tool, r *live.Result, runErr error) error {
 		err = fmt.Errorf("%w; the last acquire: %v", err, r.AcquireErr)
 	}
 	if r.Outage != nil {
-		runErr = errors.Join(runErr, exitWith(exit.Unknown, "live: %s", describeOutage(r.Outage)))
+		runErr = errors.Join(runErr, exit.With(exit.Unknown, "live: %s", describeOutage(r.Outage)))
 	}
-	if s, why := statusOf(runErr); s != exit.Passed {
+	if s, why := exit.Of(runErr); s != exit.Passed {
 		v.Evidence = append(v.Evidence, strings.TrimPrefix(why, "live: "))
 		ofHistory := v.Verdict
 		if s == exit.Violation {

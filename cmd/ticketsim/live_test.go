@@ -150,7 +150,7 @@ func TestLiveVerdictAfterOutage(t *testing.T) {
 		tool := testTool(&output, &output)
 		tool.quiet = true
 		h := &model.History{Keys: []string{"key"}, Ops: c.ops}
-		s, reason := statusOf(c.cmd.check(tool, &live.Result{History: h, Outage: outage}, nil))
+		s, reason := exit.Of(c.cmd.check(tool, &live.Result{History: h, Outage: outage}, nil))
 		require.NoError(t, tool.out.Flush())
 		require.Equal(t, c.status, s, reason)
 		require.Contains(t, reason, why)

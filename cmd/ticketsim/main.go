@@ -140,7 +140,7 @@ func (t *tool) run(args []string) exit.Status {
 		err = errors.Join(err, fmt.Errorf("cannot write the results: %w", flushErr))
 	}
 
-	s, reason := statusOf(err)
+	s, reason := exit.Of(err)
 	if reason != "" {
 		t.stderr.say("ticketsim: " + reason)
 	}

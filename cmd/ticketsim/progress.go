@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/report"
 )
 
@@ -114,7 +115,8 @@ func (p *progress) text(took time.Duration) string {
 	defer p.mu.Unlock()
 
 	line := fmt.Sprintf("%v: ", took.Round(time.Second))
-	line += cmp.Or(p.activity, fmt.Sprintf("%s %s, %s/s", report.FormatNumber(p.done), p.unit, formatRate(p.done, took)))
+	rate := fmt.Sprintf("%s %s, %s/s", display.FormatNumber(p.done), p.unit, formatRate(p.done, took))
+	line += cmp.Or(p.activity, rate)
 	if p.note != "" {
 		line += ", " + p.note
 	}
@@ -141,7 +143,7 @@ func (p *progress) text(took time.Duration) string {
 func formatRate(n uint64, took time.Duration) string {
 	rate := float64(n) / max(took.Seconds(), 1e-9)
 	if rate == 0 || rate >= 10 {
-		return report.FormatNumber(uint64(rate))
+		return display.FormatNumber(uint64(rate))
 	}
 	decimals := 1 - int(math.Floor(math.Log10(rate))) // for two significant digits
 	return fmt.Sprintf("%.*f", decimals, rate)

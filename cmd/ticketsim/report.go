@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
@@ -45,7 +46,7 @@ func (c *reportCmd) Run(t *tool) error {
 	// If the findings cannot be drawn, write the report anyway, without their pages.
 	err = c.draw(t, r)
 	err = errors.Join(cmp.Or(context.Cause(t.ctx), err), checkReport(r, found.empty))
-	_, r.Reasons = explainStatus(err)
+	_, r.Reasons = exit.Explain(err)
 	c.print(t, r)
 	return errors.Join(err, removeErr, c.write(t, r))
 }
@@ -101,19 +102,19 @@ func checkReport(r *report.Report, empty []string) (err error) {
 		err = errors.Join(err, stepError(step))
 	}
 	for _, dir := range empty {
-		err = errors.Join(err, exitWith(exit.Unknown, "%s contains no results from sweep --out", dir))
+		err = errors.Join(err, exit.With(exit.Unknown, "%s contains no results from sweep --out", dir))
 	}
 	if r.Night != "" && len(r.Totals)+len(r.Steps) == 0 {
-		err = errors.Join(err, exitWith(exit.Unknown,
+		err = errors.Join(err, exit.With(exit.Unknown,
 			"no results for nightly run %s among the latest of each directory", r.Night))
 	}
 	for _, w := range r.Waiting {
-		err = errors.Join(err, exitWith(exit.Unknown,
+		err = errors.Join(err, exit.With(exit.Unknown,
 			"%s is from another night, and no sweep has seen %s pass: sweep into that directory again, or remove it "+
-				"once none of its files fails: %s", w.Dir, report.List(w.Files, 1), w.Command))
+				"once none of its files fails: %s", w.Dir, display.List(w.Files, 1), w.Command))
 	}
 	if r.Mixed {
-		err = errors.Join(err, exitWith(exit.Unknown,
+		err = errors.Join(err, exit.With(exit.Unknown,
 			"the results belong to different nights: choose one with --night, or save any replay files that you need "+
 				"and remove the older %s",
 			strings.Join(r.OtherNights, " ")))
@@ -127,14 +128,14 @@ const missingShardsMax = 8
 // checkTotal returns the verdicts of a sweep's shards as an error, or nil if all shards are present and passed.
 func checkTotal(total *report.Total) (err error) {
 	for _, r := range total.Shards {
-		s, reasons := explainStatus(verdictOf(r))
+		s, reasons := exit.Explain(verdictOf(r))
 		for _, reason := range reasons {
-			err = errors.Join(err, exitWith(s, "%s: %s", r.Dir, reason))
+			err = errors.Join(err, exit.With(s, "%s: %s", r.Dir, reason))
 		}
 	}
 	if total.Missing != nil {
-		err = errors.Join(err, exitWith(exit.Unknown, "%s: no results for shard %s with the same flags",
-			total.Name, report.List(total.Missing, missingShardsMax)))
+		err = errors.Join(err, exit.With(exit.Unknown, "%s: no results for shard %s with the same flags",
+			total.Name, display.List(total.Missing, missingShardsMax)))
 	}
 	return err
 }
@@ -152,11 +153,11 @@ func stepError(step report.Step) error {
 	case exit.Passed:
 		return nil
 	case exit.Violation, exit.Usage:
-		return exitWith(s, "%v", step)
+		return exit.With(s, "%v", step)
 	case report.Unfinished, report.Skipped, exit.Unknown, exit.Interrupt, exit.Killed, exit.Terminated:
-		return exitWith(exit.Unknown, "%v", step)
+		return exit.With(exit.Unknown, "%v", step)
 	}
-	return exitWith(exit.Internal, "%v", step)
+	return exit.With(exit.Internal, "%v", step)
 }
 
 // foundResults lists what findResults found.

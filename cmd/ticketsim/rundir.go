@@ -6,9 +6,10 @@ import (
 	"path/filepath"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter/host"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/exit"
-	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
 )
 
@@ -29,7 +30,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 		return err
 	}
 	if len(files) == 0 {
-		return exitWith(exit.Unknown, "%s contains no *.replay files", c.Target)
+		return exit.With(exit.Unknown, "%s contains no *.replay files", c.Target)
 	}
 
 	var failed, stopped error
@@ -46,7 +47,7 @@ func (c *runCmd) runDirectory(t *tool) error {
 				fmt.Sprintf("%d of %d replay files did not finish, starting with %s", len(files)-i, len(files), file)))
 			break
 		}
-		if isHostLimit(err) {
+		if host.Reached(host.Explain(err)) {
 			if r.Command != "" { // Otherwise the client did not even start.
 				err = errors.Join(err, limitHint(r.Command))
 			}
@@ -75,17 +76,17 @@ func (c *runCmd) runDirectory(t *tool) error {
 	}
 
 	summary := fmt.Sprintf("%s: %d still fail, %d fail differently, %d pass, %d no longer reproduce, %d unreadable",
-		report.Plural(finished, "replay file"), states[session.StillFails], states[session.FailsDifferently],
+		display.Plural(finished, "replay file"), states[session.StillFails], states[session.FailsDifferently],
 		states[session.Passes], states[session.NotReproduced], states[session.Unreadable])
 	if others > 0 {
-		summary += "; " + report.Plural(others, "other failure") + " found along the way"
+		summary += "; " + display.Plural(others, "other failure") + " found along the way"
 	}
 	if failed == nil {
 		t.stderr.say(summary)
 		return stopped
 	}
-	status, _ := statusOf(failed)
-	return errors.Join(exitWith(status, "%s", summary), stopped)
+	status, _ := exit.Of(failed)
+	return errors.Join(exit.With(status, "%s", summary), stopped)
 }
 
 // replayFile loads and replays the file at the given path.

@@ -74,10 +74,10 @@ type runReport struct {
 func replayError(r *session.Replayed) error {
 	err := session.Untestable(&r.Result)
 	if err == nil && r.State.Fails() {
-		err = verdictError(r.Result.Verdict, report.VerdictText(&r.Result))
+		err = exit.WithVerdict(r.Result.Verdict, report.VerdictText(&r.Result))
 	}
 	for _, other := range r.Others {
-		err = errors.Join(err, verdictError(other.Result.Verdict, "another run fails with "+other.Result.ID()))
+		err = errors.Join(err, exit.WithVerdict(other.Result.Verdict, "another run fails with "+other.Result.ID()))
 	}
 	return err
 }
@@ -90,17 +90,17 @@ func replayError(r *session.Replayed) error {
 //   - The run passes, but the replay file contains only a seed. This proves nothing, because the same seed can produce
 //     a completely different run on another commit.
 func bisectError(r *outcome, err error) error {
-	s, reason := statusOf(err)
+	s, reason := exit.Of(err)
 	violatesSameProperty := func(other replay.Recording) bool { return other.Result.Property == r.loaded.Property }
 	switch {
 	case s == exit.Passed && slices.ContainsFunc(r.Others, violatesSameProperty):
-		return exitWith(exit.Skip, "fuzzed runs violate %s, but none fails with %s", r.loaded.Property, r.loaded.ID())
+		return exit.With(exit.Skip, "fuzzed runs violate %s, but none fails with %s", r.loaded.Property, r.loaded.ID())
 	case s == exit.Passed && r.State == session.NotReproduced && r.loaded.Seeded:
-		return exitWith(exit.Skip, "%s", r.Why)
+		return exit.With(exit.Skip, "%s", r.Why)
 	case s == exit.Passed, s == exit.Interrupt, s == exit.Terminated, r.State == session.StillFails:
 		return err
 	}
-	return exitWith(exit.Skip, "%s", reason)
+	return exit.With(exit.Skip, "%s", reason)
 }
 
 // record saves the run as a replay file, which must be new unless replace is set. It returns the command that now

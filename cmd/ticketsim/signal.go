@@ -35,7 +35,7 @@ func untilSignal() context.Context {
 		if <-received == syscall.SIGINT {
 			s = exit.Interrupt
 		}
-		cancel(exitWith(s, "interrupted"))
+		cancel(exit.With(s, "interrupted"))
 		time.AfterFunc(secondSignalAfter, func() { signal.Stop(received) })
 		time.AfterFunc(signalTimeout, func() { os.Exit(int(s)) })
 	}()

@@ -70,7 +70,7 @@ func (c *sweepCmd) Run(t *tool) error {
 			return in, loadErr
 		},
 		Judge: func(r *sweep.Result) sweep.Verdict {
-			s, reasons := explainStatus(c.reasons(r))
+			s, reasons := exit.Explain(c.reasons(r))
 			return sweep.Verdict{Status: s, Reason: strings.Join(reasons, "\n")}
 		},
 	}
@@ -225,18 +225,18 @@ func (c *sweepCmd) reasons(r *sweep.Result) error {
 	stopped := r.Stopped
 	switch {
 	case errors.Is(stopped, sweep.ErrFindingsMax):
-		stopped = exitWith(exit.Unknown, "--max-findings %d ended the sweep early", c.MaxFindings)
+		stopped = exit.With(exit.Unknown, "--max-findings %d ended the sweep early", c.MaxFindings)
 	case errors.Is(stopped, sweep.ErrCrashesMax):
-		stopped = exitWith(exit.Unknown, "%v", stopped)
+		stopped = exit.With(exit.Unknown, "%v", stopped)
 	case errors.Is(stopped, session.ErrWorker):
-		stopped = exitWith(exit.Internal, "%v", stopped)
+		stopped = exit.With(exit.Internal, "%v", stopped)
 	case !errors.Is(stopped, session.ErrDriver):
 		stopped = outError(stopped)
 	}
 	err := errors.Join(stopped, checkSweep(r, c.namedChecks()...))
 	hasRun := r.NumFindings()+len(r.Unconfirmed) > 0 // a single run may show the error
-	if s, _ := statusOf(err); s == exit.Internal && !hasRun {
-		err = errors.Join(err, exitWith(s, "to repeat the sweep: %s", report.RepeatCommand(r)))
+	if s, _ := exit.Of(err); s == exit.Internal && !hasRun {
+		err = errors.Join(err, exit.With(s, "to repeat the sweep: %s", report.RepeatCommand(r)))
 	}
 	return err
 }
@@ -314,4 +314,9 @@ func (c *sweepCmd) firstTimeline(t *tool, r *sweep.Result, findings []sweep.Find
 		return nil, cmp.Or(context.Cause(t.ctx), err)
 	}
 	return page.Timeline, nil
+}
+
+// limitHint returns a reason to append to a limit of the host. The command repeats the runs that the limit interrupted.
+func limitHint(command string) error {
+	return exit.With(exit.Unknown, "to see whether the client is the cause: %s", command)
 }

@@ -36,14 +36,14 @@ var verdictPhrases = map[sim.Verdict]string{
 	sim.InternalError: "hit an internal error",
 }
 
-func formatSeeds(n uint64) string { return report.Plural(n, "seed") }
+func formatSeeds(n uint64) string { return display.Plural(n, "seed") }
 
 // checkSweep returns every reason why the results in r do not pass, or nil if they do. The named checks are the items
 // of --checks.
 func checkSweep(r *sweep.Result, named ...spec.Checks) error {
 	err := checkFailures(r)
 	for _, s := range r.Shortfalls(named...) {
-		err = errors.Join(err, verdictError(s.Verdict, s.Reason))
+		err = errors.Join(err, exit.WithVerdict(s.Verdict, s.Reason))
 	}
 	return err
 }
@@ -52,12 +52,12 @@ func checkSweep(r *sweep.Result, named ...spec.Checks) error {
 func verdictOf(r *sweep.Result) (err error) {
 	switch {
 	case r.Verdict == nil:
-		return errors.Join(checkFailures(r), exitWith(exit.Unknown, "the sweep did not finish"))
+		return errors.Join(checkFailures(r), exit.With(exit.Unknown, "the sweep did not finish"))
 	case r.Passed(): // A pass does not count if the rest of the file contradicts it.
 		return checkFailures(r)
 	}
 	for reason := range strings.SplitSeq(r.Verdict.Reason, "\n") {
-		err = errors.Join(err, exitWith(r.Verdict.Status, "%s", reason))
+		err = errors.Join(err, exit.With(r.Verdict.Status, "%s", reason))
 	}
 	return err
 }
@@ -65,15 +65,15 @@ func verdictOf(r *sweep.Result) (err error) {
 // checkFailures returns an error for the failures that a sweep has found so far, and for unreadable replay files.
 func checkFailures(r *sweep.Result) (err error) {
 	for _, v := range slices.Sorted(maps.Keys(r.Verdicts)) {
-		err = errors.Join(err, verdictError(v, formatSeeds(r.Verdicts[v])+" "+verdictPhrases[v]))
+		err = errors.Join(err, exit.WithVerdict(v, formatSeeds(r.Verdicts[v])+" "+verdictPhrases[v]))
 	}
 	for _, f := range r.Unconfirmed {
 		v := f.Example.Verdict
 		reason := fmt.Sprintf("seed %d, which is not counted, %s", f.Example.Seed, verdictPhrases[v])
-		err = errors.Join(err, verdictError(v, reason))
+		err = errors.Join(err, exit.WithVerdict(v, reason))
 	}
 	if ids := r.NewViolations(); len(ids) > 0 && r.Verdicts[sim.Violation] == 0 {
-		err = errors.Join(err, exitWith(exit.Violation,
+		err = errors.Join(err, exit.With(exit.Violation,
 			"violations that are new or far more frequent than expected: %s", strings.Join(ids, ", ")))
 	}
 	for _, f := range r.Replayed {
@@ -81,39 +81,27 @@ func checkFailures(r *sweep.Result) (err error) {
 		if f.Replay == session.Unreadable {
 			err = errors.Join(err, errors.New(f.Note))
 		} else if f.Fails() && !isReported {
-			err = errors.Join(err, verdictError(f.Example.Verdict, filepath.Join(r.Dir, f.ReplayFile)+" fails"))
+			err = errors.Join(err, exit.WithVerdict(f.Example.Verdict, filepath.Join(r.Dir, f.ReplayFile)+" fails"))
 		}
 	}
 	return err
 }
 
-// verdictError converts a verdict to an error with an exit status. It returns nil for a pass.
-func verdictError(v sim.Verdict, reason string) error {
-	switch v {
-	case sim.Pass:
-		return nil
-	case sim.Violation:
-		return exitWith(exit.Violation, "%s", reason)
-	case sim.InternalError:
-		return exitWith(exit.Internal, "%s", reason)
-	}
-	return exitWith(exit.Unknown, "%s", reason)
-}
-
 // verdict returns the result to show in the headline. It returns "passed" only if r.err is nil.
 func (r *sweepReport) verdict() string {
-	status, _ := statusOf(r.err)
+	status, _ := exit.Of(r.err)
 	switch {
 	case r.Failed() == r.Unknown() && len(r.Unconfirmed) > 0:
 		return "an uncounted seed failed"
 	case r.Seeds == 0:
 		return "nothing ran"
 	case r.Unknown() > 0 && r.Failed() == r.Unknown():
-		return report.FormatNumber(r.Unknown()) + " unknown"
+		return display.FormatNumber(r.Unknown()) + " unknown"
 	case r.Unknown() > 0:
-		return report.FormatNumber(r.Failed()-r.Unknown()) + " failed, " + report.FormatNumber(r.Unknown()) + " unknown"
+		return display.FormatNumber(r.Failed()-r.Unknown()) + " failed, " +
+			display.FormatNumber(r.Unknown()) + " unknown"
 	case r.Failed() > 0:
-		return report.FormatNumber(r.Failed()) + " failed"
+		return display.FormatNumber(r.Failed()) + " failed"
 	case len(r.NewViolations()) > 0: // known violations that exceed their limit
 		return "failed"
 	case status == exit.Interrupt, status == exit.Terminated:
@@ -168,7 +156,7 @@ func (r *sweepReport) print(t *tool, flags summaryFlags) {
 
 // json returns the object that --json prints.
 func (r *sweepReport) json() any {
-	_, reasons := statusOf(r.err)
+	_, reasons := exit.Of(r.err)
 	return struct {
 		*sweep.Total
 		Findings []sweep.Finding   `json:"findings,omitzero"`

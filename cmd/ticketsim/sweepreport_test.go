@@ -17,7 +17,7 @@ import (
 
 func TestSweepStatus(t *testing.T) {
 	interrupted, cancel := context.WithCancelCause(context.Background())
-	cancel(exitWith(exit.Interrupt, "interrupted"))
+	cancel(exit.With(exit.Interrupt, "interrupted"))
 	type verdicts = map[sim.Verdict]uint64
 	type hits = map[string]uint64
 	for _, c := range []struct {
@@ -51,7 +51,7 @@ func TestSweepStatus(t *testing.T) {
 		c.sum.Summary.Checkable = 1
 		c.sum.Summary.Scorecard[rule.Causes].Exercised = 1
 		r := &sweep.Result{Scenario: spec.Mix, Sum: c.sum}
-		got, reason := statusOf(errors.Join(checkSweep(r), context.Cause(c.ctx)))
+		got, reason := exit.Of(errors.Join(checkSweep(r), context.Cause(c.ctx)))
 		require.Equal(t, c.want, got)
 		require.Equal(t, c.reason, reason)
 	}

@@ -1,4 +1,4 @@
-// Package exit defines the exit statuses of ticketsim, which result files also store.
+// Package exit defines the exit statuses of ticketsim, which result files also store, and errors that carry them.
 package exit
 
 // A Status is a process exit status.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -37,7 +38,7 @@ func (a *Announcer) Update(total *sweep.Total) {
 		o := total.Violations[id]
 		share, _ := total.Known.Percentage(id)
 		where := fmt.Sprintf("%s of %s so far, over three times the expected %v",
-			FormatNumber(o.Runs), Plural(total.Seeds, "seed"), share)
+			display.FormatNumber(o.Runs), display.Plural(total.Seeds, "seed"), share)
 		command := violationCommand(total, id)
 		if a.Command != nil {
 			command = a.Command(o.FirstSeed, id)

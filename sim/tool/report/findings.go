@@ -66,7 +66,7 @@ func (g *group) String() string {
 	if g.Runs == 0 {
 		return g.name + " in a replay file"
 	}
-	return g.name + " in " + Plural(g.Runs, "seed")
+	return g.name + " in " + display.Plural(g.Runs, "seed")
 }
 
 const othersHeading = "Other failures, possibly from the same bug"

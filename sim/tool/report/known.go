@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -26,7 +27,7 @@ func violationRows(c *sweep.Total) []row {
 	for _, id := range c.ViolationIDs() {
 		o := c.Violations[id]
 		items := []string{
-			fmt.Sprintf("%s=%v in %s", id, c.Percentage(id), Plural(o.Runs, "seed")),
+			fmt.Sprintf("%s=%v in %s", id, c.Percentage(id), display.Plural(o.Runs, "seed")),
 			fmt.Sprint("first in seed ", o.FirstSeed),
 		}
 		switch {

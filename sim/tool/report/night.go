@@ -251,8 +251,8 @@ func (r *Report) directoryTable() table {
 	for _, t := range r.Totals {
 		for _, s := range t.Shards {
 			rows = append(rows, []string{
-				s.Dir, s.Name(), fmt.Sprint(s.First), FormatNumber(s.Seeds), FormatNumber(s.Failed() - s.Unknown()),
-				s.Version(),
+				s.Dir, s.Name(), fmt.Sprint(s.First), display.FormatNumber(s.Seeds),
+				display.FormatNumber(s.Failed() - s.Unknown()), s.Version(),
 			})
 		}
 	}
@@ -272,13 +272,13 @@ func (r *Report) historyTable() table {
 	}
 	rows := table{{"date (UTC)", "commit", "seeds", "findings"}}
 	for _, n := range r.History[:min(len(r.History), historyRowsMax)] {
-		findings := List(n.Findings, historyFindingsMax)
+		findings := display.List(n.Findings, historyFindingsMax)
 		if findings == "" && !n.Passed {
 			findings = "none, but did not pass"
 		}
 		rows = append(rows, []string{
 			n.Began.Format(dateLayout), cmp.Or(strings.Join(n.Commits, ", "), "unknown"),
-			FormatNumber(n.Seeds), cmp.Or(findings, "none"),
+			display.FormatNumber(n.Seeds), cmp.Or(findings, "none"),
 		})
 	}
 	return rows

@@ -8,6 +8,7 @@ import (
 
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -16,7 +17,7 @@ import (
 func ProbesText(t *sweep.Total) string {
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(t.Probes)) {
-		fmt.Fprintf(&b, "%15s  ", FormatNumber(t.Probes[name]))
+		fmt.Fprintf(&b, "%15s  ", display.FormatNumber(t.Probes[name]))
 		if e, ok := t.ProbeRuns[name]; ok {
 			fmt.Fprintf(&b, "%-40s  %s\n", name, exampleText(e))
 		} else {
@@ -28,7 +29,7 @@ func ProbesText(t *sweep.Total) string {
 }
 
 func exampleText(e summary.Example) string {
-	text := fmt.Sprintf("seed %d, %s", e.Seed, Plural(e.Steps, "step"))
+	text := fmt.Sprintf("seed %d, %s", e.Seed, display.Plural(e.Steps, "step"))
 	if e.Failed {
 		text += ", fails"
 	}

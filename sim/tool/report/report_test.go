@@ -24,6 +24,7 @@ import (
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
@@ -241,7 +242,7 @@ func TestFormatNumber(t *testing.T) {
 	for _, text := range []string{"0", "999", "1,000", "100,000", "18,446,744,073,709,551,615"} {
 		n, err := spec.ParseNumber(text)
 		require.NoError(t, err)
-		require.Equal(t, text, FormatNumber(n))
+		require.Equal(t, text, display.FormatNumber(n))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
 	"ticketing/sim/summary"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -37,14 +38,14 @@ func scoreRows(c *sweep.Total, findings []sweep.Finding) (rows []scoreRow) {
 		row := scoreRow{Rule: id, Policy: rule.OfPolicy.Has(i), Statement: rule.Invariants[i].Text, Status: t.Status()}
 		switch row.Status {
 		case summary.Held:
-			row.Detail = "in " + Plural(t.Exercised, "seed")
+			row.Detail = "in " + display.Plural(t.Exercised, "seed")
 			if !row.Policy {
-				row.Detail += ", " + Plural(t.Evaluations, "time")
+				row.Detail += ", " + display.Plural(t.Evaluations, "time")
 			}
 		case summary.NotObservable:
 			row.Detail = "for this kind of client"
 		case summary.Broken:
-			row.Detail = fmt.Sprintf("in %s of %s", FormatNumber(t.Broken), Plural(t.Exercised, "seed"))
+			row.Detail = fmt.Sprintf("in %s of %s", display.FormatNumber(t.Broken), display.Plural(t.Exercised, "seed"))
 			if row.Command = commandAmong(findings, c, id); row.Command == "" {
 				row.Detail += fmt.Sprint(", first in seed ", t.FirstSeed)
 				row.Command = ruleCommand(c, i)
@@ -144,7 +145,7 @@ func groupRows(s *summary.Scorecard, group rule.Set, label, name string, detaile
 	for i := range group.All {
 		switch t := &s[i]; {
 		case t.Broken > 0:
-			broken = append(broken, i.String()+" in "+Plural(t.Broken, "seed"))
+			broken = append(broken, i.String()+" in "+display.Plural(t.Broken, "seed"))
 		case t.Exercised > 0 && t.Checked > 1 && (rarest == "" || t.Exercised < fewest):
 			rarest, fewest = i.String(), t.Exercised
 		}
@@ -157,7 +158,8 @@ func groupRows(s *summary.Scorecard, group rule.Set, label, name string, detaile
 	}
 
 	if rarest != "" {
-		rows[0].Items = append(rows[0].Items, fmt.Sprintf("the rarest (%s) in %s", rarest, Plural(fewest, "seed")))
+		rows[0].Items = append(rows[0].Items,
+			fmt.Sprintf("the rarest (%s) in %s", rarest, display.Plural(fewest, "seed")))
 	}
 	for _, status := range []summary.Status{summary.NotExercised, summary.NotObservable} {
 		if ids := s.With(status, group); ids != nil {

@@ -47,8 +47,8 @@ func ParametersText(params []trace.Parameter) string { return rowsText(parameter
 func briefRows(s *summary.Summary) []row {
 	rows := []row{
 		{Label: "operations", Items: []string{
-			FormatNumber(s.Operations.Total()) + " acquires and releases",
-			FormatNumber(s.Operations[model.Indeterminate.String()]) + " of them indeterminate",
+			display.FormatNumber(s.Operations.Total()) + " acquires and releases",
+			display.FormatNumber(s.Operations[model.Indeterminate.String()]) + " of them indeterminate",
 		}},
 		faultsRow(s.Effects),
 	}
@@ -59,16 +59,16 @@ func detailRows(s *summary.Summary, clients ...string) []row {
 	operations := countItems(s.Operations, summary.OperationNames, adjective)
 	rows := []row{
 		{Label: "client", Items: clients},
-		{Label: "operations", Heading: FormatNumber(s.Operations.Total()) + ":", Items: operations},
+		{Label: "operations", Heading: display.FormatNumber(s.Operations.Total()) + ":", Items: operations},
 	}
 	if s.Runs() > 1 {
 		rows = append(rows, row{Items: []string{
-			FormatNumber(s.Median()) + " in the median run", FormatNumber(s.Longest) + " in the longest",
+			display.FormatNumber(s.Median()) + " in the median run", display.FormatNumber(s.Longest) + " in the longest",
 		}})
 	}
 	rows = append(rows, faultsRow(s.Effects))
 	if slices.ContainsFunc(otherFaults, func(name string) bool { return s.Faults[name] > 0 }) {
-		rows = append(rows, row{Label: "injected", Items: countItems(s.Faults, otherFaults, Plural[uint64])})
+		rows = append(rows, row{Label: "injected", Items: countItems(s.Faults, otherFaults, display.Plural[uint64])})
 	}
 	return slices.Concat(rows, historyRows(s.Histories), ruleRows(&s.Scorecard, true), selfTestRows(s))
 }
@@ -90,7 +90,7 @@ func otherFailureRows(findings []sweep.Finding) []row {
 func otherRows(heading string, runs map[string]uint64) []row {
 	var items []string
 	for _, id := range slices.Sorted(maps.Keys(runs)) {
-		items = append(items, id+" in "+Plural(runs[id], "seed"))
+		items = append(items, id+" in "+display.Plural(runs[id], "seed"))
 	}
 	if items == nil {
 		return nil
@@ -105,8 +105,8 @@ func totalRows(t *sweep.Total, client string) []row {
 
 func faultsRow(e summary.Effects) row {
 	return row{Label: "faults", Items: []string{
-		Plural(e.Reordered, "reordered reply"), Plural(e.Lost, "lost message"),
-		Plural(e.LeaderChanges, "leader change"), Plural(e.ExpiredLeases, "expired lease"),
+		display.Plural(e.Reordered, "reordered reply"), display.Plural(e.Lost, "lost message"),
+		display.Plural(e.LeaderChanges, "leader change"), display.Plural(e.ExpiredLeases, "expired lease"),
 	}}
 }
 
@@ -124,11 +124,11 @@ func selfTestRows(s *summary.Summary) []row {
 	if s.FaultyServer == 0 {
 		return nil
 	}
-	items := []string{"the invariants caught " + FormatNumber(s.Caught)}
+	items := []string{"the invariants caught " + display.FormatNumber(s.Caught)}
 	if len(s.Histories) > 0 {
-		items = append(items, "Porcupine "+FormatNumber(s.Rejected))
+		items = append(items, "Porcupine "+display.FormatNumber(s.Rejected))
 	}
-	heading := Plural(s.FaultyServer, "seed") + " broke the server on purpose:"
+	heading := display.Plural(s.FaultyServer, "seed") + " broke the server on purpose:"
 	return []row{{Label: "self-test", Heading: heading, Items: items}}
 }
 
@@ -168,11 +168,11 @@ func historyRows(counts summary.Counts) []row {
 	if items == nil {
 		return nil
 	}
-	return []row{{Label: "Porcupine", Heading: Plural(total, "history") + ":", Items: items}}
+	return []row{{Label: "Porcupine", Heading: display.Plural(total, "history") + ":", Items: items}}
 }
 
 // adjective formats a count such as "2 timed out".
-func adjective(n uint64, name string) string { return FormatNumber(n) + " " + name }
+func adjective(n uint64, name string) string { return display.FormatNumber(n) + " " + name }
 
 func parameterRows(params []trace.Parameter) (rows []row) {
 	for i, p := range params {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"ticketing/model/fault"
@@ -27,10 +26,10 @@ func RunText(t *timeline.Timeline) string {
 // SizeText returns the line that gives a run's size and the faults that occur in it. For options, see [trace.Header].
 // shrunkFrom is the number of steps before shrinking, or 0.
 func SizeText(r *sim.Result, nodes, clients int, options []string, shrunkFrom int64) string {
-	length := Plural(r.Length(), "step")
+	length := display.Plural(r.Length(), "step")
 	// Length stops at the violation, but a run continues after a check catches a deliberate server fault.
 	if !r.Fails() {
-		length = Plural(r.Steps, "step")
+		length = display.Plural(r.Steps, "step")
 	}
 	if shrunkFrom > 0 {
 		length = shrunkText(shrunkFrom, r.Length())
@@ -46,7 +45,7 @@ func SizeText(r *sim.Result, nodes, clients int, options []string, shrunkFrom in
 	if len(names) > 0 {
 		faults = "faults: " + strings.Join(names, ", ")
 	}
-	cluster := Plural(nodes, "node") + ", " + Plural(clients, "client")
+	cluster := display.Plural(nodes, "node") + ", " + display.Plural(clients, "client")
 	if options != nil {
 		cluster += " with " + strings.Join(options, ", ")
 	}
@@ -54,7 +53,7 @@ func SizeText(r *sim.Result, nodes, clients int, options []string, shrunkFrom in
 }
 
 func shrunkText(from, to int64) string {
-	return fmt.Sprintf("shrunk from %s to %s", Plural(from, "step"), FormatNumber(to))
+	return fmt.Sprintf("shrunk from %s to %s", display.Plural(from, "step"), display.FormatNumber(to))
 }
 
 // ExplanationText returns the lines that follow the events of a run that did not pass: how to get a shorter run if that
@@ -150,11 +149,11 @@ func frequency(f *sweep.Finding) string {
 	case f.Runs == 0:
 		return "replay of an earlier finding: " + string(f.Replay)
 	case f.IsLimit():
-		return Plural(f.Runs, "run") + " with an unknown result, like " + example
+		return display.Plural(f.Runs, "run") + " with an unknown result, like " + example
 	case f.Runs == 1:
 		return "1 run fails like " + example
 	}
-	return FormatNumber(f.Runs) + " runs fail like " + example
+	return display.FormatNumber(f.Runs) + " runs fail like " + example
 }
 
 // onBuild returns a suffix that identifies f's build, or "" if all findings come from the same build.
@@ -217,43 +216,7 @@ func runsByScenario(f *sweep.Finding) string {
 		return cmp.Or(cmp.Compare(f.Scenarios[b], f.Scenarios[a]), cmp.Compare(a, b))
 	})
 	for i, name := range items {
-		items[i] += display.NoBreak + FormatNumber(f.Scenarios[name])
+		items[i] += display.NoBreak + display.FormatNumber(f.Scenarios[name])
 	}
 	return strings.Join(items, ", ")
-}
-
-// FormatNumber formats n with thousands separators, as in "10,000". [spec.ParseNumber] reads it back.
-func FormatNumber[N int | int64 | uint64](n N) string {
-	s := strconv.FormatUint(uint64(n), 10)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
-
-// Plural formats a count with a regular noun, as in "1 seed" and "2,000 lease expiries". n must not be negative.
-func Plural[N int | int64 | uint64](n N, noun string) string {
-	text := FormatNumber(n) + " " + noun
-	switch {
-	case n == 1:
-		return text
-	case strings.HasSuffix(text, "y") && !strings.HasSuffix(text, "ey"):
-		return strings.TrimSuffix(text, "y") + "ies"
-	case strings.HasSuffix(text, "sh"):
-		return text + "es"
-	}
-	return text + "s"
-}
-
-// List joins the first items with commas, up to the given limit, and counts the rest.
-func List[T any](items []T, limit int) string {
-	var names []string
-	for _, item := range items[:min(len(items), limit)] {
-		names = append(names, fmt.Sprint(item))
-	}
-	list := strings.Join(names, ", ")
-	if more := len(items) - len(names); more > 0 {
-		list += fmt.Sprintf(" and %d more", more)
-	}
-	return list
 }
