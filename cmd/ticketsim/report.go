@@ -8,9 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
-	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/sweep"
@@ -45,7 +43,7 @@ func (c *reportCmd) Run(t *tool) error {
 
 	// If the findings cannot be drawn, write the report anyway, without their pages.
 	err = c.draw(t, r)
-	err = errors.Join(cmp.Or(context.Cause(t.ctx), err), checkReport(r, found.empty))
+	err = errors.Join(cmp.Or(context.Cause(t.ctx), err), r.Check(found.empty))
 	_, r.Reasons = exit.Explain(err)
 	c.print(t, r)
 	return errors.Join(err, removeErr, c.write(t, r))
@@ -71,7 +69,7 @@ func (c *reportCmd) draw(t *tool, r *report.Report) error {
 // print writes the report to stdout.
 func (c *reportCmd) print(t *tool, r *report.Report) {
 	for _, total := range r.Totals {
-		summary := sweepReport{Total: &total.Total, name: total.Name, findings: r.Findings, err: checkTotal(total)}
+		summary := sweepReport{Total: &total.Total, name: total.Name, findings: r.Findings, err: total.Check()}
 		if c.JSON {
 			summary.findings = report.Findings(total.Shards...)
 			t.encode(summary.json())
@@ -93,72 +91,12 @@ func (c *reportCmd) print(t *tool, r *report.Report) {
 	report.WriteFindings(t.out, r.Findings, r.FirstTimeline(), t.headline)
 }
 
-// checkReport returns every reason why r does not pass, or nil if it does. For empty, see [foundResults].
-func checkReport(r *report.Report, empty []string) (err error) {
-	for _, total := range r.Totals {
-		err = errors.Join(err, checkTotal(total))
-	}
-	for _, step := range r.Steps {
-		err = errors.Join(err, stepError(step))
-	}
-	for _, dir := range empty {
-		err = errors.Join(err, exit.With(exit.Unknown, "%s contains no results from sweep --out", dir))
-	}
-	if r.Night != "" && len(r.Totals)+len(r.Steps) == 0 {
-		err = errors.Join(err, exit.With(exit.Unknown,
-			"no results for nightly run %s among the latest of each directory", r.Night))
-	}
-	for _, w := range r.Waiting {
-		err = errors.Join(err, exit.With(exit.Unknown,
-			"%s is from another night, and no sweep has seen %s pass: sweep into that directory again, or remove it "+
-				"once none of its files fails: %s", w.Dir, display.List(w.Files, 1), w.Command))
-	}
-	if r.Mixed {
-		err = errors.Join(err, exit.With(exit.Unknown,
-			"the results belong to different nights: choose one with --night, or save any replay files that you need "+
-				"and remove the older %s",
-			strings.Join(r.OtherNights, " ")))
-	}
-	return err
-}
-
-// missingShardsMax is the number of missing shards that an error names.
-const missingShardsMax = 8
-
-// checkTotal returns the verdicts of a sweep's shards as an error, or nil if all shards are present and passed.
-func checkTotal(total *report.Total) (err error) {
-	for _, r := range total.Shards {
-		s, reasons := exit.Explain(verdictOf(r))
-		for _, reason := range reasons {
-			err = errors.Join(err, exit.With(s, "%s: %s", r.Dir, reason))
-		}
-	}
-	if total.Missing != nil {
-		err = errors.Join(err, exit.With(exit.Unknown, "%s: no results for shard %s with the same flags",
-			total.Name, display.List(total.Missing, missingShardsMax)))
-	}
-	return err
-}
-
 // canRun reports whether f still fails and the flags permit running its client.
 func (c *reportCmd) canRun(f sweep.Finding) bool {
 	return f.Fails() && c.named().permit(f.Example.Spec) == nil
 }
 
 func (c *reportCmd) named() clientFlags { return clientFlags{Client: c.Client, Driver: c.Driver} }
-
-// stepError converts the outcome of a CI step to an error with an exit status. It returns nil if the step passed.
-func stepError(step report.Step) error {
-	switch s := exit.Status(step.Status); s {
-	case exit.Passed:
-		return nil
-	case exit.Violation, exit.Usage:
-		return exit.With(s, "%v", step)
-	case report.Unfinished, report.Skipped, exit.Unknown, exit.Interrupt, exit.Killed, exit.Terminated:
-		return exit.With(exit.Unknown, "%v", step)
-	}
-	return exit.With(exit.Internal, "%v", step)
-}
 
 // foundResults lists what findResults found.
 type foundResults struct {

@@ -64,14 +64,10 @@ func (c *sweepCmd) Run(t *tool) error {
 	watcher := &sweepWatcher{tool: t, announcer: t.announcer()}
 	plan := sweep.Plan{
 		Spec: spec, Flags: flags, Night: string(c.Night), Dir: c.Out, Workers: c.Jobs.workers(),
-		Comment: report.Comment, Watcher: watcher,
+		Named: c.namedChecks(), Comment: report.Comment, Watcher: watcher,
 		Load: func() (in sweep.Inputs, _ error) {
 			in, loadErr = c.load(t, spec, cmp.Or(specErr, flagsErr))
 			return in, loadErr
-		},
-		Judge: func(r *sweep.Result) sweep.Verdict {
-			s, reasons := exit.Explain(c.reasons(r))
-			return sweep.Verdict{Status: s, Reason: strings.Join(reasons, "\n")}
 		},
 	}
 	if os.Getenv("GOGC") == "" {
@@ -84,12 +80,12 @@ func (c *sweepCmd) Run(t *tool) error {
 		return loadErr
 	}
 	if watcher.phase == sweep.Standing {
-		err = verdictOf(r)
+		err = report.WithRepeatHint(r.CheckSaved(), r)
 		return errors.Join(err, c.print(t, r, err, false))
 	}
 	watcher.announcer.Findings(r.Unconfirmed) // Until now, they could still turn out to be another failure.
 	if watcher.phase < sweep.Seeding {        // There is nothing to summarize.
-		return errors.Join(checkFailures(r), withLimitCommand(outError(err), r))
+		return errors.Join(r.CheckFailures(), withLimitCommand(outError(err), r))
 	}
 	return c.conclude(t, r, outError(err))
 }
@@ -220,34 +216,13 @@ func (w *sweepWatcher) end() {
 	}
 }
 
-// reasons returns every reason why the results in r do not pass, or nil if they do.
-func (c *sweepCmd) reasons(r *sweep.Result) error {
-	stopped := r.Stopped
-	switch {
-	case errors.Is(stopped, sweep.ErrFindingsMax):
-		stopped = exit.With(exit.Unknown, "--max-findings %d ended the sweep early", c.MaxFindings)
-	case errors.Is(stopped, sweep.ErrCrashesMax):
-		stopped = exit.With(exit.Unknown, "%v", stopped)
-	case errors.Is(stopped, session.ErrWorker):
-		stopped = exit.With(exit.Internal, "%v", stopped)
-	case !errors.Is(stopped, session.ErrDriver):
-		stopped = outError(stopped)
-	}
-	err := errors.Join(stopped, checkSweep(r, c.namedChecks()...))
-	hasRun := r.NumFindings()+len(r.Unconfirmed) > 0 // a single run may show the error
-	if s, _ := exit.Of(err); s == exit.Internal && !hasRun {
-		err = errors.Join(err, exit.With(s, "to repeat the sweep: %s", report.RepeatCommand(r)))
-	}
-	return err
-}
-
 // conclude prints the results of a sweep that got as far as its seeds, and returns every reason why it does not pass.
 // Those include runErr, the error from [sweep.Plan.Run].
 func (c *sweepCmd) conclude(t *tool, r *sweep.Result, runErr error) error {
 	if names := r.NotInjected(); names != nil && r.Seeds > 0 {
 		t.stderr.say("ticketsim: --faults: no seed injected " + strings.Join(names, ", "))
 	}
-	err := errors.Join(runErr, c.reasons(r))
+	err := errors.Join(runErr, report.WithRepeatHint(r.Check(), r))
 	if r.Verdict == nil {
 		err = errors.Join(err, context.Cause(t.ctx))
 	}

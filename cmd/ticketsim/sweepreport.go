@@ -1,20 +1,12 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"maps"
-	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
-	"ticketing/sim"
-	"ticketing/sim/spec"
 	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/report"
-	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -28,64 +20,7 @@ type sweepReport struct {
 	err      error           // why this sweep did not pass; it may be set even if every seed passed
 }
 
-// verdictPhrases describe the failing verdicts. Each completes a sentence such as "3 seeds ...".
-var verdictPhrases = map[sim.Verdict]string{
-	sim.Violation:     "violated a property",
-	sim.Assumption:    "violated an assumption",
-	sim.Unknown:       "had an unknown result",
-	sim.InternalError: "hit an internal error",
-}
-
 func formatSeeds(n uint64) string { return display.Plural(n, "seed") }
-
-// checkSweep returns every reason why the results in r do not pass, or nil if they do. The named checks are the items
-// of --checks.
-func checkSweep(r *sweep.Result, named ...spec.Checks) error {
-	err := checkFailures(r)
-	for _, s := range r.Shortfalls(named...) {
-		err = errors.Join(err, exit.WithVerdict(s.Verdict, s.Reason))
-	}
-	return err
-}
-
-// verdictOf returns the reasons why a sweep that has ended does not pass, according to its result file.
-func verdictOf(r *sweep.Result) (err error) {
-	switch {
-	case r.Verdict == nil:
-		return errors.Join(checkFailures(r), exit.With(exit.Unknown, "the sweep did not finish"))
-	case r.Passed(): // A pass does not count if the rest of the file contradicts it.
-		return checkFailures(r)
-	}
-	for reason := range strings.SplitSeq(r.Verdict.Reason, "\n") {
-		err = errors.Join(err, exit.With(r.Verdict.Status, "%s", reason))
-	}
-	return err
-}
-
-// checkFailures returns an error for the failures that a sweep has found so far, and for unreadable replay files.
-func checkFailures(r *sweep.Result) (err error) {
-	for _, v := range slices.Sorted(maps.Keys(r.Verdicts)) {
-		err = errors.Join(err, exit.WithVerdict(v, formatSeeds(r.Verdicts[v])+" "+verdictPhrases[v]))
-	}
-	for _, f := range r.Unconfirmed {
-		v := f.Example.Verdict
-		reason := fmt.Sprintf("seed %d, which is not counted, %s", f.Example.Seed, verdictPhrases[v])
-		err = errors.Join(err, exit.WithVerdict(v, reason))
-	}
-	if ids := r.NewViolations(); len(ids) > 0 && r.Verdicts[sim.Violation] == 0 {
-		err = errors.Join(err, exit.With(exit.Violation,
-			"violations that are new or far more frequent than expected: %s", strings.Join(ids, ", ")))
-	}
-	for _, f := range r.Replayed {
-		isReported := slices.ContainsFunc(r.Failures(), func(g sweep.Finding) bool { return g.ID == f.ID })
-		if f.Replay == session.Unreadable {
-			err = errors.Join(err, errors.New(f.Note))
-		} else if f.Fails() && !isReported {
-			err = errors.Join(err, exit.WithVerdict(f.Example.Verdict, filepath.Join(r.Dir, f.ReplayFile)+" fails"))
-		}
-	}
-	return err
-}
 
 // verdict returns the result to show in the headline. It returns "passed" only if r.err is nil.
 func (r *sweepReport) verdict() string {

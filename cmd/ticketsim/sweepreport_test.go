@@ -51,7 +51,7 @@ func TestSweepStatus(t *testing.T) {
 		c.sum.Summary.Checkable = 1
 		c.sum.Summary.Scorecard[rule.Causes].Exercised = 1
 		r := &sweep.Result{Scenario: spec.Mix, Sum: c.sum}
-		got, reason := exit.Of(errors.Join(checkSweep(r), context.Cause(c.ctx)))
+		got, reason := exit.Of(errors.Join(r.Check(), context.Cause(c.ctx)))
 		require.Equal(t, c.want, got)
 		require.Equal(t, c.reason, reason)
 	}

@@ -17,12 +17,11 @@ func MustReplay(t *testing.T, s *session.Session, f *replay.File) session.Replay
 	return r
 }
 
-// PlanOf returns a Plan with one worker that prints nothing and always passes.
+// PlanOf returns a Plan with one worker that prints nothing.
 func PlanOf(dir string, s sim.Spec, flags Flags, in Inputs) *Plan {
 	return &Plan{
 		Spec: s, Flags: flags, Dir: dir, Workers: 1, Comment: noComment, Watcher: phaseWatcher(func(Phase) {}),
-		Load:  func() (Inputs, error) { return in, nil },
-		Judge: func(*Result) Verdict { return Verdict{} },
+		Load: func() (Inputs, error) { return in, nil },
 	}
 }
 

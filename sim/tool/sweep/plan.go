@@ -4,17 +4,19 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/session"
 )
 
-// A Plan describes a whole sweep, from the replay files of earlier sweeps to the verdict. Only Night and Dir are
-// optional.
+// A Plan describes a whole sweep, from the replay files of earlier sweeps to the verdict. Only Named, Night and Dir
+// are optional.
 //
 // If Dir is set, the sweep keeps its [Result] current there. Files are replaced atomically, except on Windows.
 //
@@ -27,17 +29,16 @@ import (
 type Plan struct {
 	Spec    sim.Spec
 	Flags   Flags
-	Night   string // ID of the nightly run that the sweep belongs to
-	Dir     string // created if necessary, and locked while the sweep runs
-	Workers int    // number of concurrent simulations
+	Named   []spec.Checks // parts of Spec.Checks that must each be exercised; see [Total.Shortfalls]
+	Night   string        // ID of the nightly run that the sweep belongs to
+	Dir     string        // created if necessary, and locked while the sweep runs
+	Workers int           // number of concurrent simulations
 
 	// Load supplies the remaining inputs, or rejects the sweep. It is called after the first result file is written, so
 	// that a sweep that cannot start does not leave an earlier sweep's verdict as the latest one.
 	Load func() (Inputs, error)
 	// Comment returns the comment at the top of each new replay file.
 	Comment CommentFunc
-	// Judge returns the verdict of a sweep that has finished.
-	Judge func(*Result) Verdict
 	// Watcher follows the sweep's progress.
 	Watcher Watcher
 }
@@ -123,7 +124,8 @@ func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
 	}
 	if !isLimit(err) && ctx.Err() == nil {
 		r.settle()
-		r.Verdict = new(p.Judge(r))
+		status, reasons := exit.Explain(r.Check())
+		r.Verdict = &Verdict{Status: status, Reason: strings.Join(reasons, "\n")}
 	}
 	return r, cmp.Or(unlessInterrupted(err), s.save())
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"ticketing/sim"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/session"
 )
@@ -44,6 +45,8 @@ type Result struct {
 
 	// Written names the replay files that this sweep wrote for its seeds' failures. It may shrink or remove no other.
 	Written []string `json:"written,omitempty"`
+
+	named []spec.Checks // see Plan.Named
 }
 
 // Flags select a sweep's seeds and limits. Two Results can continue or complement each other only if they have the same
@@ -84,7 +87,7 @@ const randomSeedsEnd = 1 << 53
 
 // newResult returns the Result of a sweep that is about to begin, without its Known and Code.
 func (p *Plan) newResult() *Result {
-	r := &Result{Dir: p.Dir, Night: p.Night, Flags: p.Flags, Began: time.Now().UTC()}
+	r := &Result{Dir: p.Dir, Night: p.Night, Flags: p.Flags, Began: time.Now().UTC(), named: p.Named}
 	r.Total = Total{Spec: p.Spec, First: p.Flags.Shard.Of(p.Flags.Seeds).From}
 	if p.Flags.Random {
 		r.First = rand.Uint64N(randomSeedsEnd / 2)

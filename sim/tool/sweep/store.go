@@ -139,6 +139,7 @@ func (s *store) begin(runner *session.Session, comment CommentFunc) error {
 	if s.previous == nil || !isSameSweep(s.previous, s.result) {
 		return s.addFile()
 	}
+	s.previous.named = s.result.named
 	*s.result = *s.previous
 	s.number--
 	return output.Remove(resultPath(s.result.Dir, s.number+1))

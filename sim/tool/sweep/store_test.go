@@ -2,6 +2,7 @@ package sweep
 
 import (
 	"context"
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -76,11 +77,12 @@ func TestAnyDifferenceBeginsANewSweep(t *testing.T) {
 func TestVerdictOfANightStands(t *testing.T) {
 	for _, night := range []string{"", "mon"} {
 		for status := range exit.Internal + 1 {
-			plan := PlanOf(t.TempDir(), contended, Flags{Seeds: Range{To: 10}}, Inputs{Client: busy.built()})
-			plan.Night, plan.Judge = night, func(*Result) Verdict { return Verdict{Status: status} }
+			plan := PlanOf(t.TempDir(), contended, Flags{Seeds: Range{To: 1}}, Inputs{Client: correct.built()})
+			plan.Night = night
 			first, err := plan.Run(t.Context())
 			require.NoError(t, err)
-			require.NoError(t, os.Remove(Findings(first)[0].ReplayFile))
+			first.Verdict = &Verdict{Status: status, Reason: "the first verdict"}
+			writeResult(t, first, 1)
 
 			// A sweep that cannot start must not pass, and must not cost the night its verdict.
 			mistyped := *plan
@@ -96,11 +98,10 @@ func TestVerdictOfANightStands(t *testing.T) {
 
 			var phases []Phase
 			plan.Watcher = phaseWatcher(func(p Phase) { phases = append(phases, p) })
-			plan.Judge = func(*Result) Verdict { return Verdict{Reason: "judged again"} }
 			again, err := plan.Run(t.Context())
 			require.NoError(t, err)
 			if night == "" || status == 2 || status == 3 {
-				require.Equal(t, "judged again", again.Verdict.Reason)
+				require.Equal(t, &Verdict{}, again.Verdict)
 				require.Equal(t, []int{1, 2}, numbersIn(t, plan.Dir))
 			} else {
 				require.Equal(t, first.Verdict, again.Verdict)
@@ -109,6 +110,13 @@ func TestVerdictOfANightStands(t *testing.T) {
 			}
 		}
 	}
+}
+
+// writeResult writes a result file as another release or another machine might have left it.
+func writeResult(t *testing.T, r *Result, number int) {
+	text, err := json.Marshal(r)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(resultPath(r.Dir, number), text, 0o666))
 }
 
 func TestRandomSeedsAreExactInJSON(t *testing.T) {
