@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"fmt"
 	"os"
 	"os/exec"
@@ -24,8 +25,9 @@ func pods(t *testing.T, root string) (sweep func(program, flags string) string, 
 	commands := regexp.MustCompile(`args: \[(.*)\]`).FindAllStringSubmatch(manifest, -1)
 	require.Len(t, commands, 2)
 
-	edit := strings.NewReplacer("$(JOB_COMPLETION_INDEX)", "0", "$(JOB_UID)", "abc", "/findings", root+"/findings")
 	run := func(program, args, flags string) string {
+		uid := rand.Text() // Each job has its own.
+		edit := strings.NewReplacer("$(JOB_COMPLETION_INDEX)", "0", "$(JOB_UID)", uid, "/findings", root+"/findings")
 		c := exec.Command(program, append(strings.Split(edit.Replace(args), ", "), strings.Fields(flags)...)...)
 		c.Dir, c.Env = root, append(os.Environ(), "JOB_COMPLETIONS=1", "JOB_COMPLETION_INDEX=0")
 		output, _ := c.CombinedOutput()

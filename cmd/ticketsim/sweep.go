@@ -76,12 +76,12 @@ func (c *sweepCmd) Run(t *tool) error {
 
 	r, err := plan.Run(t.ctx)
 	watcher.end()
+	if watcher.phase == sweep.Standing {
+		verdict := report.WithRepeatHint(r.CheckSaved(), r)
+		return errors.Join(verdict, err, c.print(t, r, verdict, false))
+	}
 	if loadErr != nil {
 		return loadErr
-	}
-	if watcher.phase == sweep.Standing {
-		err = report.WithRepeatHint(r.CheckSaved(), r)
-		return errors.Join(err, c.print(t, r, err, false))
 	}
 	watcher.announcer.Findings(r.Unconfirmed) // Until now, they could still turn out to be another failure.
 	if watcher.phase < sweep.Seeding {        // There is nothing to summarize.
@@ -193,8 +193,12 @@ func (w *sweepWatcher) Begin(phase sweep.Phase, r *sweep.Result) {
 	case sweep.Shrinking:
 		w.progress = w.begin(work{activity: "shrinking the findings"})
 	case sweep.Standing:
-		w.stderr.say(fmt.Sprintf("night %s has already finished this sweep, on %s, so its verdict stands and nothing "+
-			"runs; to sweep again, use another night", r.Night, r.Version()))
+		outcome := "finished this sweep"
+		if r.FailsNight() {
+			outcome = "failed in " + r.Dir
+		}
+		w.stderr.say(fmt.Sprintf("night %s has already %s, on %s, so its verdict stands and nothing runs; "+
+			"to sweep again, use another night ID", r.Night, outcome, r.Version()))
 	}
 }
 

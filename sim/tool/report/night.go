@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ticketing/sim/tool/display"
+	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -20,12 +21,13 @@ type origin struct {
 // Read builds a report from the latest result file in each of the given sweep directories, and from the given steps.
 // The caller sets Reasons. Read returns an error if a latest result file is unreadable.
 //
-// If night is not empty, only the sweeps and steps of that nightly run count. Otherwise all of them do.
+// If night is not empty, only the sweeps and steps of that nightly run count. Otherwise all of them do. A night
+// only gets worse, so its failed sweeps and steps count even if later ones have replaced them.
 func Read(dirs []string, steps []Step, night string) (*Report, error) {
 	r := &Report{Night: night}
 	isOtherNight := func(id string) bool { return night != "" && id != night }
 
-	var counted []*sweep.Result
+	var counted, failed []*sweep.Result
 	var origins []origin
 	for _, dir := range dirs {
 		numbers, err := sweep.ResultNumbers(dir)
@@ -38,10 +40,12 @@ func Read(dirs []string, steps []Step, night string) (*Report, error) {
 			switch {
 			case err != nil && isLatest:
 				return nil, err
-			case err != nil: // Skip an earlier sweep's unreadable file, because history must not affect the verdict.
+			case err != nil: // An earlier sweep's unreadable file names no night, and no later sweep can repair it.
 				continue
 			case isLatest && !isOtherNight(result.Night):
 				counted = append(counted, result)
+			case !isLatest && result.FailsNight():
+				failed = append(failed, result)
 			default:
 				r.addHistory(result)
 			}
@@ -60,6 +64,27 @@ func Read(dirs []string, steps []Step, night string) (*Report, error) {
 		origins = append(origins, s.origin)
 		if !isOtherNight(s.night) {
 			r.Steps = append(r.Steps, s)
+		}
+	}
+
+	covered := map[string]bool{night: true}
+	for _, o := range origins {
+		covered[o.night] = !isOtherNight(o.night)
+	}
+	for _, result := range failed {
+		if covered[result.Night] {
+			counted = append(counted, result)
+			origins = append(origins, origin{result.Dir, result.Night, result.Began})
+		} else {
+			r.addHistory(result)
+		}
+	}
+	for _, s := range steps {
+		for _, earlier := range s.earlier {
+			if covered[earlier.night] {
+				r.Steps = append(r.Steps, earlier)
+				origins = append(origins, earlier.origin)
+			}
 		}
 	}
 
@@ -96,13 +121,14 @@ func (r *Report) setNight(origins []origin) {
 		r.Night = byTime[len(byTime)-1].night
 	}
 	for _, o := range byTime {
-		if o.night != r.Night {
+		if !slices.ContainsFunc(origins, func(p origin) bool { return p.dir == o.dir && p.night == r.Night }) {
 			r.OtherNights = append(r.OtherNights, o.dir)
-		} else if r.Began.IsZero() {
+		} else if o.night == r.Night && r.Began.IsZero() {
 			r.Began = o.began.UTC()
 		}
 	}
 	slices.Sort(r.OtherNights)
+	r.OtherNights = slices.Compact(r.OtherNights)
 	r.Mixed = !requested && r.OtherNights != nil
 }
 
@@ -232,6 +258,9 @@ func (r *Report) NightText() (text string) {
 		text = fmt.Sprintf("This report covers the results since %s UTC.", began)
 	default:
 		text = fmt.Sprintf("This report covers nightly run %s, which began on %s UTC.", r.Night, began)
+	}
+	if status, _ := exit.Of(r.Check(nil)); r.Night != "" && (status == exit.Violation || status == exit.Internal) {
+		text += " A night that has failed stays failed; to start over, use another night ID."
 	}
 	if r.OtherNights != nil && !r.Mixed {
 		text += " Not counted, because they belong to other nights: " + strings.Join(r.OtherNights, ", ") + "."

@@ -28,13 +28,15 @@ const tailBytes = 8 << 10
 // A Step is the outcome of one step of a CI job, such as running the model checker or the unit tests. It is stored as a
 // directory containing a [StepFile]. The other files are optional: "night" contains the nightly run ID, "began" the
 // run's start time in RFC 3339 format, "seconds" the step's duration, and "stdout" and "stderr" the step's output.
+// "failed-nights" contains a line "STATUS ID" for each nightly run in which the step has failed with status 1 or 4.
 type Step struct {
 	Name   string `json:"name"`             // the name of the directory
 	Status int    `json:"status"`           // the exit status, Unfinished or Skipped
 	Output string `json:"output,omitempty"` // last 8 KiB each of stdout and stderr; empty if Status is 0
 
 	origin
-	seconds int // 0 if unknown
+	seconds int    // 0 if unknown
+	earlier []Step // the step's failures in other nightly runs, without their output
 }
 
 // ReadStep reads the step in dir. It returns an error if a file is unreadable or the [StepFile] is missing.
@@ -62,6 +64,21 @@ func ReadStep(dir string) (Step, error) {
 		s.Status = Skipped
 	} else if s.Status, err = strconv.Atoi(status); err != nil {
 		s.Status = Unfinished
+	}
+	failures, err := os.ReadFile(filepath.Join(dir, "failed-nights"))
+	if !errors.Is(err, os.ErrNotExist) {
+		readErr = cmp.Or(readErr, err)
+	}
+	for line := range strings.Lines(string(failures)) {
+		failed := Step{Name: s.Name, dir: dir}
+		if _, err := fmt.Sscan(line, &failed.Status, &failed.night); err != nil {
+			continue
+		}
+		if failed.night == s.night { // The script may have been killed before it wrote the StepFile.
+			s.Status = failed.Status
+		} else {
+			s.earlier = append(s.earlier, failed)
+		}
 	}
 	if s.Status != 0 {
 		s.Output = optional("stdout") + optional("stderr")

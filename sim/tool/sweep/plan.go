@@ -21,9 +21,9 @@ import (
 // If Dir is set, the sweep keeps its [Result] current there. Files are replaced atomically, except on Windows.
 //
 //	DIR/NAME.replay      one file for each finding
-//	DIR/sweeps/N.json    one result file for each of the latest hundred sweeps
+//	DIR/sweeps/N.json    one result file for each of the latest hundred sweeps, and for a hundred older failed nights
 //
-// Replay files act as regression tests, like the corpus of go test -fuzz. They are all that carries over from one sweep
+// Replay files act as regression tests, like the corpus of go test -fuzz. They are all that carries over from one night
 // to the next. A finding's file gets its draws before the Watcher learns of it, and its sweep may replace it with a
 // shorter run. A later sweep changes it only to add the draws, if it has none.
 type Plan struct {
@@ -58,7 +58,7 @@ const (
 	Replaying Phase = iota + 1 // the directory's replay files run
 	Seeding                    // the seeds run
 	Shrinking                  // the findings are shrunk
-	Standing                   // instead of the others: the night has already finished the sweep, so nothing runs
+	Standing                   // instead of the others: the night has failed, or has passed this sweep, so nothing runs
 )
 
 // A Watcher follows a sweep. Its methods are never called concurrently, and must not modify the Result.
@@ -72,8 +72,11 @@ type Watcher interface {
 }
 
 // Run runs the sweep, and returns its Result even if it fails. If the directory's latest sweep is unfinished and has
-// the same code, night, flags and known list, Run continues that sweep. If such a sweep has a night, and has finished
-// with status 0, 1 or 4, Run only returns its Result.
+// the same code, night, flags and known list, Run continues that sweep. If such a sweep has a night and has passed,
+// Run only returns its Result, except for a driver.
+//
+// If a sweep in the directory has failed this night ([Result.FailsNight]), and Run does not continue it, Run only
+// returns that sweep's Result, along with any error from Load.
 //
 // Run returns an error from Load or the directory, or a [LimitError]. Failing seeds and cancellation are not errors.
 // The sweep is left unfinished, without a Verdict, if it cannot start, reaches a limit of the host, or ctx is done.
@@ -91,19 +94,14 @@ func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
 		defer s.close()
 	}
 
-	in, err := p.Load()
-	if err != nil {
+	client, err := p.load(ctx, r, s)
+	switch {
+	case s != nil && s.failed != nil:
+		p.Watcher.Begin(Standing, s.failed)
+		return s.failed, err
+	case err != nil:
 		return r, err
-	}
-	client := session.Interruptible(ctx, in.Client)
-	runner := session.New(client)
-	runner.Known, r.Known = in.Known, in.Known
-	r.Code = Code{Build: runner.Build(), Commit: in.Commit, GoVersion: runner.Adapter().GoVersion}
-	if err := s.begin(runner, p.Comment); err != nil {
-		return r, err
-	}
-
-	if r.Verdict != nil {
+	case r.Verdict != nil:
 		p.Watcher.Begin(Standing, r)
 		return r, nil
 	}
@@ -128,6 +126,19 @@ func (p *Plan) Run(ctx context.Context) (r *Result, err error) {
 		r.Verdict = &Verdict{Status: status, Reason: strings.Join(reasons, "\n")}
 	}
 	return r, cmp.Or(unlessInterrupted(err), s.save())
+}
+
+// load completes r with the remaining inputs, begins the store, and returns the client.
+func (p *Plan) load(ctx context.Context, r *Result, s *store) (*adapter.Adapter, error) {
+	in, err := p.Load()
+	if err != nil {
+		return nil, err
+	}
+	client := session.Interruptible(ctx, in.Client)
+	runner := session.New(client)
+	runner.Known, r.Known = in.Known, in.Known
+	r.Code = Code{Build: runner.Build(), Commit: in.Commit, GoVersion: runner.Adapter().GoVersion}
+	return client, s.begin(runner, p.Comment)
 }
 
 // unlessInterrupted returns err, or nil if err only says that a run was abandoned.

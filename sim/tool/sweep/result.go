@@ -65,9 +65,6 @@ type Verdict struct {
 	Reason string      `json:"reason,omitempty"` // why it did not pass, one line for each reason
 }
 
-// isConclusive reports whether v says something about the code, rather than about the input or the host.
-func (v *Verdict) isConclusive() bool { return v.Status != exit.Usage && v.Status != exit.Unknown }
-
 // UnmarshalJSON parses a verdict. It rejects one without a known status, which would otherwise read as a pass.
 func (v *Verdict) UnmarshalJSON(text []byte) error {
 	type fields Verdict // has no UnmarshalJSON

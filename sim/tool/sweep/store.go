@@ -19,7 +19,7 @@ import (
 
 const (
 	lockName     = "lock"
-	resultsMax   = 100             // result files kept in a directory
+	resultsMax   = 100             // result files kept in a directory, and older ones kept for failed nights
 	saveInterval = 2 * time.Second // how much work a killed sweep can lose, apart from its running batches
 )
 
@@ -29,6 +29,7 @@ type store struct {
 	result   *Result
 	number   int     // the N in the result file's name, sweeps/N.json
 	previous *Result // the sweep before number, if begin may take it up; otherwise nil
+	failed   *Result // the sweep that has failed this night, unless begin has taken it up; otherwise nil
 	lock     *flock.Flock
 
 	session  *session.Session // only a template: each replay file runs in a fresh copy
@@ -74,18 +75,37 @@ func (s *store) open() error {
 		s.number-- // That sweep could not start, so this one takes its place.
 		s.previous = s.readPrevious()
 	}
+	if r.Night != "" {
+		s.failed = s.findFailed(numbers)
+	}
 	// A sweep of this night that has not passed already keeps a report from passing, and says more than a new file.
-	if s.previous != nil && !s.previous.Passed() {
+	if s.failed != nil || s.previous != nil && !s.previous.Passed() {
 		return nil
 	}
 	return s.addFile()
 }
 
-// readPrevious returns the sweep before s.number if it belongs to the same night, and is unfinished or has a verdict
-// that stands. Otherwise it returns nil.
+// findFailed returns the latest of the numbered sweeps that has failed this night, or nil.
+func (s *store) findFailed(numbers []int) *Result {
+	for _, n := range slices.Backward(numbers) {
+		if r, err := ReadResult(s.result.Dir, n); err == nil && r.Night == s.result.Night && r.FailsNight() {
+			return r
+		}
+	}
+	return nil
+}
+
+// readPrevious returns the sweep before s.number if it belongs to the same night, and is unfinished or has a pass that
+// can stand. Otherwise it returns nil.
 func (s *store) readPrevious() *Result {
 	r, err := ReadResult(s.result.Dir, s.number-1)
-	if err != nil || r.Night != s.result.Night || r.Verdict != nil && (r.Night == "" || !r.Verdict.isConclusive()) {
+	if err != nil || r.Night != s.result.Night {
+		return nil
+	}
+	r.named = s.result.named // They are not in the file, and may demand evidence that the sweep lacks.
+	// A driver's build omits the code that the driver loads later, so an equal build does not prove equal code.
+	passStands := r.Passed() && r.Night != "" && r.Driver == "" && r.Check() == nil
+	if r.Verdict != nil && !passStands {
 		return nil
 	}
 	return r
@@ -116,30 +136,42 @@ func (s *store) lockDir() error {
 	return output.WriteBytes(note, holder)
 }
 
-// addFile saves the sweep and removes the oldest result files.
+// addFile saves the sweep and removes the oldest result files. The files of failed nights have a quota of their own, so
+// that other sweeps cannot push them out.
 func (s *store) addFile() error {
 	if err := s.save(); err != nil {
 		return err
 	}
 	numbers, err := ResultNumbers(s.result.Dir)
-	for _, n := range numbers[:max(0, len(numbers)-resultsMax)] {
-		err = cmp.Or(err, os.Remove(resultPath(s.result.Dir, n)))
+	failed := 0
+	for _, n := range slices.Backward(numbers[:max(0, len(numbers)-resultsMax)]) {
+		if r, readErr := ReadResult(s.result.Dir, n); readErr == nil && r.FailsNight() && failed < resultsMax {
+			failed++
+		} else {
+			err = cmp.Or(err, os.Remove(resultPath(s.result.Dir, n)))
+		}
 	}
 	return err
 }
 
 // begin records the Result's Code and Known. If the sweep repeats s.previous, begin returns to that sweep's file
-// instead, and copies its progress and any verdict into the Result.
+// instead, and copies its progress and any verdict into the Result. If s.failed is still set afterwards, the sweep must
+// not run.
 func (s *store) begin(runner *session.Session, comment CommentFunc) error {
 	if s == nil {
 		return nil
 	}
 	s.session, s.recorder, s.comment = runner, runner.Fresh(), comment
 	s.recorder.Linger()
-	if s.previous == nil || !isSameSweep(s.previous, s.result) {
+	repeats := s.previous != nil && isSameSweep(s.previous, s.result)
+	switch {
+	case repeats && s.previous.FailsNight(): // The continuation inherits the failure.
+		s.failed = nil
+	case s.failed != nil:
+		return nil
+	case !repeats:
 		return s.addFile()
 	}
-	s.previous.named = s.result.named
 	*s.result = *s.previous
 	s.number--
 	return output.Remove(resultPath(s.result.Dir, s.number+1))

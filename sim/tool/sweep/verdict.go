@@ -48,7 +48,7 @@ func (r *Result) Check() error {
 func (r *Result) CheckSaved() (err error) {
 	switch {
 	case r.Verdict == nil:
-		return errors.Join(r.CheckFailures(), exit.With(exit.Unknown, "the sweep did not finish"))
+		return errors.Join(r.CheckFailures(), r.checkSimulator(), exit.With(exit.Unknown, "the sweep did not finish"))
 	case r.Passed(): // A pass does not count if the rest of the file contradicts it.
 		return r.CheckFailures()
 	}
@@ -56,6 +56,26 @@ func (r *Result) CheckSaved() (err error) {
 		err = errors.Join(err, exit.With(r.Verdict.Status, "%s", reason))
 	}
 	return err
+}
+
+// checkSimulator returns the internal errors of an unfinished sweep that no single run shows.
+func (r *Result) checkSimulator() (err error) {
+	if r.UnconfirmedCrash != "" {
+		err = exit.With(exit.Internal, "%v (%s)", session.ErrWorker, r.UnconfirmedCrash)
+	}
+	for _, s := range r.Shortfalls() {
+		if s.Verdict == sim.InternalError {
+			err = errors.Join(err, exit.WithVerdict(s.Verdict, s.Reason))
+		}
+	}
+	return err
+}
+
+// FailsNight reports whether the sweep belongs to a night, and has met a violation or an internal error, even if it is
+// unfinished. Such a night stays failed, because a second attempt might miss a rare failure.
+func (r *Result) FailsNight() bool {
+	status, _ := exit.Of(r.CheckSaved())
+	return r.Night != "" && (status == exit.Violation || status == exit.Internal)
 }
 
 // CheckFailures returns an error for the failures that the sweep has found so far, and for unreadable replay files.
