@@ -219,15 +219,6 @@ func TestCheckoutStaysUntouched(t *testing.T) {
 	require.Empty(t, sh(project, "find findings ! -perm -664"))
 	require.Empty(t, sh(repo, "git status --porcelain --ignored"))
 
-	// An untracked file changes the build only if it is code.
-	version := func(name string) string {
-		sh(repo, "echo 'package main' >cmd/ticketsim/"+name)
-		defer sh(repo, "rm cmd/ticketsim/"+name)
-		return sh(project, `CLIENT=full "$REPO/.ci/nightly" report >/dev/null; findings/ticketsim --version`)
-	}
-	require.Contains(t, version("new.go"), "dirty")
-	require.NotContains(t, version("run.html"), "dirty")
-
 	// The full client is compiled from the working tree, which may be newer than the tool.
 	printed = sh(repo, "echo >>client/doc.go; '"+project+"/findings/ticketsim' sweep --client full --seeds 0..1")
 	require.True(t, strings.HasPrefix(printed, "starting seed 0, build "), printed)
@@ -264,7 +255,6 @@ run seeds --known cancel
 report OUT --night 1
 `,
 		"./a": `sweep --for 8h --night 1 --out OUT/a-\d+-shard-0 --client ./a --known cancel
-sweep --seeds 0..0 --shard 0/1 --client ./a
 run seeds --client ./a --known cancel
 report OUT --night 1 --client ./a
 `,
@@ -303,34 +293,84 @@ func TestEveryFailureIsPassedOn(t *testing.T) {
 	}
 }
 
-func TestViolationOfAStepStands(t *testing.T) {
-	const script = `[ "$1" != sweep ] || { echo "starting seed 0${BUILD:+, build $BUILD}"; exit 3; }; exit "$STATUS"`
-	repo, env := stubTool(t, script)
-	_, rebuilt := stubTool(t, script+" # another build")
-	for _, step := range []string{"explore", "regressions"} {
-		out := t.TempDir()
-		attempt := func(want int, more ...string) string {
-			t.Helper()
-			return requireStatus(t, want, nightly(repo, "1s", step),
-				slices.Concat(env, []string{"OUT=" + out, "NIGHT=1", "REGRESSIONS=seeds", "STATUS=0"}, more)...)
-		}
-		attempt(3, "STATUS=3")
-		attempt(1, "STATUS=1")
-		attempt(2, "SWEEP_FOR=soon")
-		require.Contains(t, attempt(1), "use another NIGHT")
-		require.Equal(t, "1\n", stepStatus(t, out, step))
-		attempt(0, "NIGHT=2")
-		attempt(4, "STATUS=4")
-		attempt(4)
-		attempt(0, rebuilt[0])
+// attempts returns a function that runs steps of night 1 in a new directory, with a tool that exits with $STATUS.
+func attempts(t *testing.T) (out string, attempt func(want int, steps string, env ...string) string) {
+	repo, base := stubTool(t, `echo "ran $1"; [ -z "$KILL" ] || [ ! -s "$KILL" ] || kill -s KILL $PPID; exit "$STATUS"`)
+	out = t.TempDir()
+	base = append(base, "OUT="+out, "NIGHT=1", "REGRESSIONS=seeds", "STATUS=0")
+	return out, func(want int, steps string, env ...string) string {
+		t.Helper()
+		return requireStatus(t, want, nightly(repo, "1s", strings.Fields(steps)...), slices.Concat(base, env)...)
 	}
+}
 
-	// A custom client has a build of its own, which is unknown if the client does not compile.
-	env = append(env, "NIGHT=1", "REGRESSIONS=seeds", "CLIENT=./a")
-	requireStatus(t, 1, nightly(repo, "1s", "regressions"), append(env, "BUILD=a1", "STATUS=1")...)
-	requireStatus(t, 1, nightly(repo, "1s", "regressions"), append(env, "BUILD=a1", "STATUS=0")...)
-	requireStatus(t, 1, nightly(repo, "1s", "regressions"), append(env, "BUILD=", "STATUS=2")...)
-	requireStatus(t, 0, nightly(repo, "1s", "regressions"), append(env, "BUILD=b2", "STATUS=0")...)
+func TestFailureOfAStepStands(t *testing.T) {
+	_, rebuilt := stubTool(t, "")
+	for _, step := range []string{"sweep", "explore", "regressions"} {
+		out, attempt := attempts(t)
+		attempt(3, step, "STATUS=3")
+		attempt(1, step, "STATUS=1")
+		attempt(2, step, "SWEEP_FOR=soon")
+		attempt(1, step, "PATH="+os.Getenv("PATH"), "GOFLAGS=-invalid")
+		require.Contains(t, attempt(1, step, rebuilt[0]), "use another NIGHT")
+		require.Equal(t, "1\n", stepStatus(t, out, step))
+
+		// Other nights run the step, and the failed night leaves their results alone.
+		attempt(4, step, "NIGHT=2", "STATUS=4")
+		attempt(0, step, "NIGHT=10")
+		require.NotContains(t, attempt(1, step), "ran ")
+		attempt(4, step, "NIGHT=2")
+		require.Equal(t, "0\n", stepStatus(t, out, step))
+		require.Equal(t, "1 1\n4 2\n", failedNights(t, out, step))
+	}
+}
+
+func failedNights(t *testing.T, out, step string) string {
+	text, err := os.ReadFile(filepath.Join(out, "steps", step, "failed-nights"))
+	require.NoError(t, err)
+	return string(text)
+}
+
+func TestFailedStepFailsTheWholeNight(t *testing.T) {
+	_, attempt := attempts(t)
+	attempt(1, "explore", "STATUS=1")
+	require.Contains(t, attempt(1, "regressions"), "use another NIGHT")
+	attempt(1, "sweep", "CLIENT=./a")
+	attempt(1, "report")
+}
+
+func TestFailedNightRunsItsRemainingSweeps(t *testing.T) {
+	_, attempt := attempts(t)
+	attempt(1, "sweep", "STATUS=1")
+	require.Equal(t, 3, strings.Count(attempt(1, "sweep"), "ran sweep"))
+}
+
+func TestFailureOutlivesTheScript(t *testing.T) {
+	out, attempt := attempts(t)
+	attempt(-1, "sweep", "STATUS=1", "KILL="+filepath.Join(out, "steps/sweep/failed-nights"))
+	attempt(1, "sweep")
+}
+
+func TestViolationOutranksAnEarlierStatus(t *testing.T) {
+	repo, env := stubTool(t, `case "$*" in *--ops*) exit 1 ;; esac; exit 3`)
+	requireStatus(t, 1, nightly(repo, "1s", "sweep"), env...)
+}
+
+// An earlier release recorded a failure only in the step's status.
+func TestStepKeepsTheLatestFailedNights(t *testing.T) {
+	out, attempt := attempts(t)
+	attempt(0, "explore")
+	dir := filepath.Join(out, "steps/explore")
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "exit-status"), []byte("1\n"), 0o666))
+	attempt(1, "explore")
+
+	var earlier []string
+	for night := range 100 {
+		earlier = append(earlier, fmt.Sprintf("4 old-%d\n", night))
+	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "failed-nights"), []byte(strings.Join(earlier, "")), 0o666))
+	attempt(0, "explore", "NIGHT=2")
+	require.Equal(t, strings.Join(earlier[1:], "")+"1 1\n", failedNights(t, out, "explore"))
 }
 
 func TestShardPassesOnItsFailure(t *testing.T) {

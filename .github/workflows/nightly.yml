@@ -34,7 +34,7 @@ env: # To test your own client, set CLIENT or DRIVER; see .ci/nightly.
   KNOWN: ""
   REGRESSIONS: ""
   SET_UP: "" # a command every job runs first, for example to build your driver
-  NIGHT: ${{ github.run_id }} # stays the same across "Re-run failed jobs", so a finished sweep keeps its verdict
+  NIGHT: ${{ github.run_id }} # stays the same across "Re-run failed jobs", so a failed sweep or step stays failed
 jobs:
   sweep:
     if: >-
@@ -104,6 +104,12 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: actions/download-artifact@9000827ccba6bdab643e8b6fd33ac0654aef8333 # v8.0.2
+        if: github.run_attempt > 1 # A rerun starts from the earlier attempt's results, so that a failed step stands.
+        with:
+          pattern: results-explore
+          path: findings
+          merge-multiple: true
       - uses: actions/setup-go@d8cbb8045d7f43706b9177cceb36c1f91a6644d5 # v7.1.0
         with:
           go-version: 1.27.x

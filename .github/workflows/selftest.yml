@@ -11,7 +11,7 @@ permissions:
   contents: read
 concurrency: selftest
 env:
-  NIGHT: ${{ github.run_id }} # stays the same across "Re-run failed jobs"
+  NIGHT: ${{ github.run_id }} # stays the same across "Re-run failed jobs", so a failed step stays failed
 jobs:
   steps:
     if: >-
@@ -34,6 +34,12 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: actions/download-artifact@9000827ccba6bdab643e8b6fd33ac0654aef8333 # v8.0.2
+        if: github.run_attempt > 1 # A rerun starts from the earlier attempt's results, so that a failed step stands.
+        with:
+          pattern: results-${{ strategy.job-index }}
+          path: selftest
+          merge-multiple: true
       - uses: actions/setup-go@d8cbb8045d7f43706b9177cceb36c1f91a6644d5 # v7.1.0
         with:
           go-version: 1.27.x
