@@ -82,7 +82,7 @@ func (r *Result) CloneInterval() int64 { return r.Steps/copiesPerRun + 1 }
 // A baseline is the recorded first run that repetitions are compared against.
 type baseline struct {
 	result Result
-	config Config // without callbacks
+	config Config // without the callbacks that only the first run gets
 	draws  []choice.Draw
 	events []trace.Event
 
@@ -125,7 +125,7 @@ func (r *Runner) runBaseline(seed uint64, c Config) (b baseline, err error) {
 	c.Repeat = false
 	c.FailFast = true
 	stepsMax := min(comparedSteps, cmp.Or(c.StepsMax, comparedSteps))
-	b.config = Config{Spec: c.Spec, Known: c.Known, FailFast: true, StepsMax: stepsMax}
+	b.config = Config{Spec: c.Spec, Known: c.Known, FailFast: true, StepsMax: stepsMax, Failed: c.Failed}
 
 	recorder := choice.Recorder{Source: c.Source}
 	c.Source = &recorder
@@ -165,7 +165,7 @@ func (b *baseline) repeat(r *Runner, v *variation, i int) (*difference, error) {
 	case copyCluster:
 		c.CloneEvery = max(1, min(b.result.CloneInterval(), comparedSteps/copiesPerRun)>>i)
 	case followOtherRun:
-		earlier := Config{Spec: c.Spec, Known: c.Known, StepsMax: comparedSteps}
+		earlier := Config{Spec: c.Spec, Known: c.Known, StepsMax: comparedSteps, Failed: c.Failed}
 		if i%2 == 0 { // Alternate between the default mix and the original's scenario.
 			earlier.Scenario = spec.Mix
 		}
@@ -231,8 +231,10 @@ var clientOutputs = []trace.Kind{
 func (d *difference) result(v *variation) Result {
 	res, f := d.results[0], d.failure(v)
 	byChance := v.kind == exact && d.results[1].ID() != res.ID()
-	if res.Verdict == Violation && f.Property == adapter.PropertyDeterminism && !byChance {
-		res.addViolation(f)
+	if res.Verdict == Violation && !byChance {
+		if VerdictOf(f) == Violation {
+			res.addViolation(f)
+		}
 		res.Evidence = append(res.Evidence,
 			fmt.Sprintf("the run also differs from a second run, which %s; look for %s", v.how, v.suspect))
 	} else {

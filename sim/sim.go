@@ -62,7 +62,7 @@ type Config struct {
 	// The first difference is reported as a "client-determinism" or "nondeterminism" failure. If the original run
 	// already breaks a rule, that violation remains the verdict.
 	//
-	// Repeat implies FailFast. The callbacks below are called only for the first run.
+	// Repeat implies FailFast. Apart from Failed, the callbacks below are called only for the first run.
 	Repeat bool
 
 	// Start, if not nil, is called before the run.
@@ -72,7 +72,8 @@ type Config struct {
 	// EventsFrom is the first step for which Event is called. Skipping earlier steps speeds up long runs.
 	EventsFrom int64
 	// Failed, if not nil, is called as soon as a step fails the run, with a result that has little more than the
-	// verdict. A run that is abandoned afterward returns no result.
+	// verdict, and again with the whole result. It sees failures that Run cannot return: those of a run that is
+	// abandoned afterward, and those of Repeat's other simulations, which include other seeds.
 	Failed func(*Result)
 	// Stacks, if not nil, is called at the end of the run for each client that implements [adapter.StackDumper].
 	Stacks func(client int16, lines []string)
