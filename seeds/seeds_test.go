@@ -20,6 +20,7 @@ import (
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
 )
 
@@ -83,17 +84,17 @@ func requirePass(t *testing.T, name string, file *replay.File) {
 }
 
 // regression runs a file as a regression test and also returns the reason if it fails.
-func regression(name string, file *replay.File, client *adapter.Adapter) (r session.Replayed, problem string) {
+func regression(name string, file *replay.File, client *adapter.Adapter) (r session.Account, problem string) {
 	s := session.New(client)
 	defer s.Close()
-	r, err := s.Replay(file, false)
+	r, err := s.Investigate(context.Background(), session.Request{File: file})
 	if err != nil {
 		problem = err.Error()
 	} else if r.State == session.Unreadable {
 		problem = r.Why
 	} else if r.Fails() {
 		problem = fmt.Sprintf("%s %s; a run fails with %s\n", name, r.State, r.Result.ID()) +
-			report.Describe(&r.Result) + report.ReplayCommand(filepath.ToSlash(name), file.Spec)
+			timeline.Describe(&r.Result) + report.ReplayCommand(filepath.ToSlash(name), file.Spec)
 	}
 	return r, problem
 }

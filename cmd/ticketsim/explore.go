@@ -13,16 +13,14 @@ import (
 	"time"
 
 	"ticketing/sim"
-	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/host"
-	"ticketing/sim/property"
 	"ticketing/sim/spec"
-	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/explore"
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
 )
 
@@ -69,15 +67,17 @@ func (c *exploreCmd) Run(t *tool) error {
 			break
 		}
 		given.Scenario = scope
-		if pageErr := removePage(c.runFlags(scope).HTML); pageErr != nil {
+		if pageErr := removePage(c.files(scope).html); pageErr != nil {
 			return errors.Join(err, pageErr)
 		}
 		x, searchErr := c.search(t, s, given)
+		if x != nil {
+			err = errors.Join(err, c.conclude(t, s, x))
+			c.print(t, x)
+		}
 		if searchErr != nil {
 			return errors.Join(err, searchErr)
 		}
-		err = errors.Join(err, c.conclude(t, s, x))
-		c.print(t, x)
 		total.add(x)
 	}
 	if c.Scope == "" {
@@ -130,20 +130,19 @@ func (c *exploreCmd) scopes() []string {
 	return slices.DeleteFunc(explore.Scopes(), explore.IsLarge)
 }
 
-// runFlags returns a runCmd configured to save the given scope's counterexample.
-func (c *exploreCmd) runFlags(scope string) *runCmd {
+// files returns the files in which to save the given scope's counterexample.
+func (c *exploreCmd) files(scope string) runFiles {
 	if c.Out == "" {
-		return &runCmd{Record: c.Record, HTML: c.HTML}
+		return runFiles{record: c.Record, html: c.HTML}
 	}
 	name := filepath.Join(c.Out, scope)
-	return &runCmd{Record: name + ".replay", HTML: name + ".html"}
+	return runFiles{record: name + ".replay", html: name + ".html", replacesRecord: isRecordOf(scope, name+".replay")}
 }
 
-// replacesRecord reports whether we may overwrite the scope's replay file in the --out directory. To protect unrelated
-// files, we overwrite only an earlier counterexample for the same scope.
-func (c *exploreCmd) replacesRecord(scope string) bool {
-	name := c.runFlags(scope).Record
-	if c.Out == "" || output.IsStream(name) {
+// isRecordOf reports whether the named file holds an earlier counterexample for a scope. To protect unrelated files,
+// --out overwrites no other.
+func isRecordOf(scope, name string) bool {
+	if output.IsStream(name) {
 		return false
 	}
 	earlier, err := replay.Load(name)
@@ -178,10 +177,10 @@ func (c *exploreCmd) prepareOutputs(t *tool, scopes []string) error {
 		}
 	}
 	for _, scope := range scopes {
-		run := c.runFlags(scope)
+		files := c.files(scope)
 		if err := t.checkOutputs(nil,
-			outputFlag{flag: recordFlag, name: run.Record, isNew: !c.replacesRecord(scope)},
-			outputFlag{flag: htmlFlag, name: run.HTML},
+			outputFlag{flag: recordFlag, name: files.record, isNew: !files.replacesRecord},
+			outputFlag{flag: htmlFlag, name: files.html},
 		); err != nil {
 			return err
 		}
@@ -189,7 +188,7 @@ func (c *exploreCmd) prepareOutputs(t *tool, scopes []string) error {
 	return nil
 }
 
-// search model-checks one scope.
+// search model-checks one scope. After an error, the exploration is nil unless it has a violation.
 func (c *exploreCmd) search(t *tool, s *session.Session, scope sim.Spec) (*exploration, error) {
 	size, err := explore.SizeOf(scope)
 	if err != nil {
@@ -209,10 +208,12 @@ func (c *exploreCmd) search(t *tool, s *session.Session, scope sim.Spec) (*explo
 		},
 	})
 	if host.Reached(err) {
-		return nil, fmt.Errorf("%s: %w", scope.Scenario, err)
+		err = fmt.Errorf("%s: %w", scope.Scenario, err)
+	} else if err != nil {
+		err = exit.With(exit.Internal, "%s: %v", scope.Scenario, err)
 	}
-	if err != nil {
-		return nil, exit.With(exit.Internal, "%s: %v", scope.Scenario, err)
+	if err != nil && result.Violation == nil {
+		return nil, err
 	}
 	return &exploration{
 		Scope:      scope.Scenario,
@@ -228,7 +229,7 @@ func (c *exploreCmd) search(t *tool, s *session.Session, scope sim.Spec) (*explo
 		Collision:  result.CollisionProbability(),
 		spec:       scope,
 		stats:      c.Stats,
-	}, nil
+	}, err
 }
 
 // conclude adds the counterexample, if any, to x, and returns the error that sets the exit status.
@@ -241,55 +242,27 @@ func (c *exploreCmd) conclude(t *tool, s *session.Session, x *exploration) error
 		return exit.With(exit.Unknown, "%s: %s", x.Scope, x.whyUnknown())
 	}
 
-	run, err := v.Replay(s, x.spec)
-	if host.Reached(err) {
-		return errors.Join(x.failure(), err)
-	}
-	res := &run.Result
-	if err == nil && v.Verdict != sim.InternalError {
-		t.announcer().Found(res.ID(), "scope "+x.Scope, c.command(x.Scope))
-		v.Property = res.Property // The replay may be more specific, for example by detecting a bad copy of the core.
-		return errors.Join(x.failure(), c.explain(t, s, run, x))
-	}
+	t.announcer().Found(v.ID(), "scope "+x.Scope, c.command(x.Scope))
+	files := c.files(x.Scope)
+	o, err := t.investigate(s, session.Request{
+		Seen: new(v.Recording(x.spec)), Confirm: true, Shrink: 1, Record: files.record != "", Page: files.html != "",
+		Print: t.showPrint,
+	}, "replaying the counterexample")
+	o.Command = c.command(x.Scope)
 
-	failure := x.failure()
-	inClient := property.IsCrash(v.Property) || v.Property == adapter.PropertyPanic ||
-		v.Property == adapter.PropertyDeterminism
-	if inClient && res.Verdict == sim.Pass {
-		v.Notes = slices.Insert(v.Notes, 0,
-			"this path passes when replayed in isolation; check for memory that the cores leak or share")
-	} else if err != nil {
-		failure = exit.With(exit.Internal, "%s: %v", x.Scope, err)
-	}
-	x.Command = c.command(x.Scope)
-	for _, note := range v.Notes {
-		x.Counterexample += display.Wrap(note, 4)
-	}
-	x.Counterexample += x.Command + "\n"
-	return failure
-}
-
-// explain shrinks, saves and describes a counterexample, just as "ticketsim run" does for a failing seed.
-func (c *exploreCmd) explain(t *tool, s *session.Session, found replay.Recording, x *exploration) error {
-	o := outcome{File: "counterexample", Build: s.Build(), Command: c.command(x.Scope)}
-	o.Replayed = session.Replayed{State: session.StillFails, Recording: found}
-	o, err := t.shrink(s, o)
-	if host.Reached(err) { // Some failures, like crashes, cannot be shrunk, and are shown in full.
-		return err
-	}
-	run := c.runFlags(x.Scope)
-	r, _, err := run.show(t, s, o)
-	if err != nil {
-		return err
-	}
-
-	if run.Record != "" {
-		r.Command, err = r.record(s, run.Record, c.replacesRecord(x.Scope))
-	}
 	var text strings.Builder
-	err = errors.Join(err, run.writePage(s, &r.outcome), r.printDetails(&text))
-	x.Counterexample, x.Command = text.String(), r.Command
-	return err
+	if session.Reproducible(&o.Result) {
+		// The replay may be more specific, for example by detecting a bad copy of the core.
+		v.Property, v.Verdict = o.Result.Property, o.Result.Verdict
+		err = errors.Join(err, files.write(t, &o), (&runReport{outcome: &o}).printDetails(&text))
+	} else {
+		seen := v.Recording(x.spec).Result
+		seen.Evidence = slices.Insert(seen.Evidence, 0,
+			"this path passes when replayed in isolation; check for memory that the cores leak or share")
+		fmt.Fprintln(&text, timeline.Describe(&seen)+o.Command)
+	}
+	x.Counterexample, x.Command = text.String(), o.Command
+	return errors.Join(x.failure(), err)
 }
 
 // command returns the command that searches a scope again, with the same bounds, checks and limits.

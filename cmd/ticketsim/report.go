@@ -42,8 +42,8 @@ func (c *reportCmd) Run(t *tool) error {
 	}
 
 	// If the findings cannot be drawn, write the report anyway, without their pages.
-	err = c.draw(t, r)
-	err = errors.Join(cmp.Or(context.Cause(t.ctx), err), r.Check(found.empty))
+	err = t.unfinished(c.draw(t, r), "some findings have no page")
+	err = errors.Join(cmp.Or(err, context.Cause(t.ctx)), r.Check(found.empty))
 	_, r.Reasons = exit.Explain(err)
 	c.print(t, r)
 	return errors.Join(err, removeErr, c.write(t, r))
@@ -55,7 +55,7 @@ func (c *reportCmd) draw(t *tool, r *report.Report) error {
 	if i < 0 {
 		return nil
 	}
-	s, err := t.session(r.Findings[i].Example.Spec, c.named())
+	s, err := t.session(r.Findings[i].Example.Spec, c.named(), "")
 	if err != nil {
 		return err
 	}

@@ -5,20 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"reflect"
 	"strings"
 
-	"ticketing/model"
-	"ticketing/model/history"
 	"ticketing/model/trace"
 	"ticketing/sim"
-	"ticketing/sim/adapter/host"
-	"ticketing/sim/property"
 	"ticketing/sim/spec"
-	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/report/timeline"
@@ -58,7 +52,6 @@ func (n effortFlag) Validate() error {
 
 // Run implements "ticketsim run".
 func (c *runCmd) Run(t *tool) error {
-	c.Shrink = c.Shrink || c.ShrinkEffort > 0
 	if info, err := os.Stat(c.Target); err == nil && info.IsDir() {
 		supported := specFlags{clientFlags: c.clientFlags, Known: c.Known}
 		if !reflect.DeepEqual(*c, runCmd{Target: c.Target, JSON: c.JSON, specFlags: supported}) {
@@ -75,228 +68,94 @@ func (c *runCmd) Run(t *tool) error {
 }
 
 // runOne runs a single seed or replay file and prints it. It returns the outcome, as far as it is known.
-func (c *runCmd) runOne(t *tool) (outcome, error) {
+func (c *runCmd) runOne(t *tool) (o outcome, err error) {
 	if err := t.checkOutputs(append(strings.Fields(c.Driver), c.Target, string(c.Client)),
 		outputFlag{flag: "--record", name: c.Record, isNew: true},
 		outputFlag{flag: "--history", name: c.History},
 		outputFlag{flag: "--html", name: c.HTML},
 	); err != nil {
-		return outcome{}, err
+		return o, err
 	}
-
-	s, decided, err := c.decide(t)
-	if err != nil { // A signal or a limit does not undo a violation that was observed.
-		return decided, errors.Join(replayError(&decided.Replayed), t.unfinished(err, "run "+c.Target+" did not finish"))
+	request := c.request(t)
+	s, err := c.open(t, &request)
+	if err != nil {
+		return o, t.unfinished(err, "run "+c.Target+" did not finish")
 	}
 	defer s.Close()
-	if c.Stacks && decided.Replayed.File.Client == "" {
-		return decided, errNoStacks
+	if c.Stacks && !s.Adapter().Guest {
+		return o, errors.New("--stacks: goroutine stacks are available only for Go guests; " +
+			"use --client full or --client ./PACKAGE")
 	}
 
-	r, err := c.examine(t, s, decided)
-	if host.Reached(err) {
-		err = errors.Join(replayError(&r.Replayed), t.unfinished(err, "the run was neither shown nor saved"))
-	}
-	if err != nil {
-		return r.outcome, err
-	}
-	err = cmp.Or(t.unfinished(c.write(t, s, r), "the output is incomplete"), context.Cause(t.ctx))
-	if !c.Bisect || r.State.Fails() { // When bisecting, ignore unrelated failures found by fuzzing.
-		err = errors.Join(replayError(&r.Replayed), err)
-	}
-	return r.outcome, err
-}
-
-// write saves the files that the flags ask for, and prints r.
-func (c *runCmd) write(t *tool, s *session.Session, r runReport) (err error) {
-	if c.Record != "" {
-		r.Command, err = r.record(s, c.Record, false)
-		if r.Replayed.File.Seeded {
-			t.stderr.say("ticketsim: --record: " + seedOnlyText(r.Replayed.File))
-		}
-	}
-	err = errors.Join(err, c.writeHistory(r.history), c.writePage(s, &r.outcome))
-
-	if c.JSON {
-		return errors.Join(err, r.writeJSON(t.out))
-	}
-	return errors.Join(err, r.print(t))
-}
-
-// seedOnlyText explains why the replay file f stores only a seed instead of the run's random draws.
-func seedOnlyText(f *replay.File) string {
-	reason := "the run is too long to record"
+	o, err = c.investigate(t, s, request, c.Target)
 	switch {
-	case property.NeedsRepeat(f.Property):
-		reason = "the run is not deterministic"
-	case f.Property == property.AdapterError:
-		reason = "an adapter error cut the run short"
+	case err != nil && !o.Fails(): // A signal or a limit does not undo a violation, but leaves no pass to report.
+		return o, t.unfinished(err, "run "+c.Target+" did not finish")
+	case o.NotShrunk != nil && o.Result.Verdict == sim.Pass:
+		return o, fmt.Errorf("--shrink: %w", o.NotShrunk)
+	case o.NotShrunk != nil:
+		t.stderr.say("ticketsim: --shrink: " + o.NotShrunk.Error())
+	case o.Original != nil:
+		o.Command += c.shrinkFlag()
 	}
-	return reason + ", so the file stores only its seed, which is valid only for this code"
+
+	err = errors.Join(err, runFiles{record: c.Record, history: c.History, html: c.HTML}.write(t, &o), c.print(t, s, &o))
+	err = cmp.Or(t.unfinished(err, "the output is incomplete"), context.Cause(t.ctx))
+	if !c.Bisect || o.State.Fails() { // When bisecting, ignore unrelated failures found by fuzzing.
+		err = errors.Join(o.Err(), err)
+	}
+	return o, err
 }
 
-// examine repeats o's run if it comes from a seed, applies --shrink, and collects the events to display. After an
-// error, the report holds the latest outcome.
-func (c *runCmd) examine(t *tool, s *session.Session, o outcome) (r runReport, err error) {
-	r = runReport{outcome: o}
-	if o.File == "" {
-		if r, err = c.runAgain(t, s, o); err != nil {
-			return r, err
-		}
+// request returns what the flags ask to find out about a run.
+func (c *runCmd) request(t *tool) session.Request {
+	r := session.Request{
+		Repeat: c.Repeat, Confirm: true, Record: c.Record != "", Shrink: int(c.ShrinkEffort),
+		Explain: true, Events: c.Trace || c.JSON, Page: c.HTML != "", History: c.History != "", Stacks: c.Stacks,
+		Print: t.showPrint, PrintsInTimeline: c.Trace,
 	}
-
-	switch {
-	case !c.Shrink:
-	case r.Result.Crashed():
-		t.stderr.say("ticketsim: --shrink: a run that crashes, hangs or exhausts memory is not shrunk")
-	default:
-		s.ShrinkEffort = int(c.ShrinkEffort)
-		s.Linger() // After a signal, show the shortest run so far.
-		shrunk, err := t.shrink(s, r.outcome)
-		if err != nil {
-			return r, fmt.Errorf("--shrink: %w", err)
-		}
-		shrunk.Command += c.shrinkFlag()
-		r = runReport{outcome: shrunk}
+	if c.Shrink {
+		r.Shrink = max(1, r.Shrink)
 	}
-
-	if r.timeline == nil && c.mustShow(s, &r.outcome) {
-		r, _, err = c.show(t, s, r.outcome)
-	}
-	return r, err
+	return r
 }
 
-// runAgain simulates o's seed a second time, and compares the two runs. The first run told us how long the run is and
-// where it fails, so the second can also record the draws or collect the events.
-func (c *runCmd) runAgain(t *tool, s *session.Session, o outcome) (r runReport, err error) {
-	first := o.Result
-	isCutOff := first.Property == property.AdapterError // A recording would be incomplete.
-	needsDraws := c.Record != "" || c.Shrink
-
-	r = runReport{outcome: o}
-	var second replay.Recording
-	switch {
-	case isCutOff, property.NeedsRepeat(first.Property):
-		return r, nil
-	case !needsDraws && c.mustShow(s, &o):
-		r, second, err = c.show(t, s, o)
-	case needsDraws || first.Steps <= timeline.StepsMax:
-		p := t.begin(work{activity: "recording the simulation"})
-		second.File, second.Result, err = replay.Record(s, first.Seed, sim.Config{Spec: first.Spec})
-		p.end()
-	default: // The run is long and passes, and a second one would only double the wait.
-		return r, nil
-	}
-	if err != nil {
-		return r, err
-	}
-	if first.SameRun(&second.Result) {
-		r.Recording = second
-		return r, nil
-	}
-
-	// Neither result can be trusted on its own. Investigate in a new worker process, because the client may differ only
-	// in a process's first run, as with a sync.Once.
-	if err := s.Close(); err != nil {
-		return r, err
-	}
-	res, err := s.Reconcile(first, second.Result)
-	if res.ID() != second.Result.ID() {
-		second = replay.Recording{Result: res, File: replay.OfSeed(&res)}
-	}
-	return runReport{outcome: seedOutcome(s, second, o.header)}, err
-}
-
-// shrinkFlag returns the flag to append to a command line to reproduce the same shrunk run.
-func (c *runCmd) shrinkFlag() string {
-	if c.ShrinkEffort > 0 {
-		return fmt.Sprint(" --shrink-effort ", c.ShrinkEffort)
-	}
-	return " --shrink"
-}
-
-// writeHistory implements --history.
-func (c *runCmd) writeHistory(h *model.History) error {
-	if c.History == "" {
-		return nil
-	}
-	if err := output.Write(c.History, func(w io.Writer) error { return history.WriteText(w, h) }); err != nil {
-		return fmt.Errorf("--history: %w", err)
-	}
-	return nil
-}
-
-// shrinking describes the progress of the shrinker.
-var shrinking = work{unit: "shrink steps", atMost: true}
-
-// shrink returns o with a shorter run, and displays its progress. After an error, it returns o unchanged.
-func (t *tool) shrink(s *session.Session, o outcome) (outcome, error) {
-	p := t.begin(shrinking)
-	defer p.end()
-	s.Progress = p.track
-	shrunk, end, err := s.Shrink(t.ctx, o.Recording)
-	if err != nil {
-		return o, err
-	}
-	shrunk.File.Comment = "" // The file's comment describes the original run.
-	o.original, o.Recording, o.shrinkNote = new(o.Result), shrunk, end.Note(s.ShrinkEffort)
-	return o, nil
-}
-
-// decide runs the target seed or replay file. It also returns the session it used, which the caller must close.
-func (c *runCmd) decide(t *tool) (*session.Session, outcome, error) {
+// open adds the target seed or replay file to r, and returns a session for its client. The caller must close it.
+func (c *runCmd) open(t *tool, r *session.Request) (*session.Session, error) {
 	known, err := loadKnown(c.Known)
 	if err != nil {
-		return nil, outcome{}, err
+		return nil, err
 	}
-	if seed, err := spec.ParseNumber(c.Target); err == nil {
-		return c.decideSeed(t, seed, known)
-	}
-	if !reflect.ValueOf(c.simulationFlags).IsZero() {
-		return nil, outcome{}, errors.New("a replay file specifies its own scenario, checks, sizes and faults")
-	}
-	file, err := c.load(t, c.Target)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%s is neither a seed (a number below 2^64) nor a replay file: %w", c.Target, err)
-	}
-	if err != nil {
-		return nil, outcome{}, err
-	}
-	s, err := t.session(file.Spec, c.clientFlags)
-	if err != nil {
-		return nil, outcome{}, err
+	if r.Seed, err = spec.ParseNumber(c.Target); err != nil {
+		if !reflect.ValueOf(c.simulationFlags).IsZero() {
+			return nil, errors.New("a replay file specifies its own scenario, checks, sizes and faults")
+		}
+		s, err := c.openFile(t, r, c.Target, known)
+		if errors.Is(err, fs.ErrNotExist) && r.File == nil {
+			err = fmt.Errorf("%s is neither a seed (a number below 2^64) nor a replay file: %w", c.Target, err)
+		}
+		return s, err
 	}
 
-	p := t.begin(work{activity: "running the replay file"})
-	defer p.end()
-	o, err := c.replay(s, c.Target, file, known)
-	if err != nil {
-		s.Close()
-		return nil, o, fmt.Errorf("%s: %w", c.Target, err)
+	if c.Bisect {
+		return nil, errors.New("--bisect: a seed is valid for one version of the code; use a replay file from --record")
 	}
-	return s, o, nil
+	if r.Spec, err = c.spec(); err != nil {
+		return nil, err
+	}
+	if err := c.checkApplicable(t, r.Spec); err != nil {
+		return nil, err
+	}
+	return t.session(r.Spec, c.clientFlags, known)
 }
 
-// replay runs a file that was loaded from the given path. After an error, the outcome is [session.Unreadable],
-// unless a run had already failed.
-func (c *runCmd) replay(s *session.Session, path string, file *replay.File, known spec.Known) (outcome, error) {
-	var flags []string
-	for _, arg := range c.Known {
-		flags = append(flags, "--known", arg)
+// openFile is like open for the named replay file.
+func (c *runCmd) openFile(t *tool, r *session.Request, name string, known spec.Known) (_ *session.Session, err error) {
+	if r.File, err = c.load(t, name); err != nil {
+		return nil, err
 	}
-	o := unreadable(path)
-	o.loaded, o.Command = file, report.ReplayCommand(path, file.Spec, flags...)
-
-	_, s.Known = known.Split([]string{file.ID()}) // A regression test must fail even if its failure is known.
-	replayed, err := s.Replay(file, c.Repeat)
-	if err != nil && !replayed.Fails() {
-		return o, err
-	}
-	if o.Replayed = replayed; o.State == session.Unreadable {
-		return o, errors.New(o.Why)
-	}
-	o.Build = s.Build()
-	return o, err
+	_, known = known.Split([]string{r.File.ID()}) // A regression test must fail even if its failure is known.
+	return t.session(r.File.Spec, c.clientFlags, known)
 }
 
 // load reads a replay file. If the file was recorded with a driver, --driver replaces that driver's command, for
@@ -313,40 +172,58 @@ func (c *runCmd) load(t *tool, name string) (*replay.File, error) {
 	return file, nil
 }
 
-func (c *runCmd) decideSeed(t *tool, seed uint64, known spec.Known) (*session.Session, outcome, error) {
-	if c.Bisect {
-		return nil, outcome{}, errors.New(
-			"--bisect: a seed is valid for one version of the code; use a replay file from --record")
+// investigate returns the outcome of a seed, or of the replay file at the given path.
+func (c *runCmd) investigate(t *tool, s *session.Session, r session.Request, path string) (o outcome, err error) {
+	if r.File == nil {
+		if o, err = t.investigate(s, r, "running the simulation"); o.File != nil {
+			o.Command = report.ResultCommand(cmp.Or(o.Original, &o.Result))
+		}
+		return o, err
 	}
-	spec, err := c.spec()
-	if err != nil {
-		return nil, outcome{}, err
-	}
-	if err := c.checkApplicable(t, spec); err != nil {
-		return nil, outcome{}, err
-	}
-	s, err := t.session(spec, c.clientFlags)
-	if err != nil {
-		return nil, outcome{}, err
-	}
-	s.Known = known
 
-	p := t.begin(work{activity: "running the simulation"})
-	defer p.end()
-	var header trace.Header
-	config := sim.Config{Spec: spec, FailFast: true, Repeat: c.Repeat, Start: func(h *trace.Header) { header = *h }}
-	explainer := report.NewExplainer(&replay.File{Verdict: sim.Pass})
-	if c.HTML != "" { // If the seed passes, its page needs no run of its own.
-		config = explainer.Config(config)
+	var flags []string
+	for _, arg := range c.Known {
+		flags = append(flags, "--known", arg)
 	}
-	res, err := s.Run(seed, config)
-	if err = cmp.Or(err, session.Untestable(&res)); err != nil {
-		s.Close()
-		return nil, outcome{}, err
+	o, err = t.investigate(s, r, "running the replay file")
+	o.Path, o.loaded, o.Command = path, r.File, report.ReplayCommand(path, r.File.Spec, flags...)
+	if o.State == session.Unreadable {
+		err = errors.New(o.Why)
 	}
-	o := seedOutcome(s, replay.Recording{Result: res, File: replay.OfSeed(&res)}, header)
-	if c.HTML != "" && res.Verdict == sim.Pass {
-		o.page = explainer.Run(&res)
+	if err != nil {
+		err = fmt.Errorf("%s: %w", path, err)
 	}
-	return s, o, nil
+	return o, err
+}
+
+// shrinkFlag returns the flag to append to a command line to reproduce the same shrunk run.
+func (c *runCmd) shrinkFlag() string {
+	if c.ShrinkEffort > 0 {
+		return fmt.Sprint(" --shrink-effort ", c.ShrinkEffort)
+	}
+	return " --shrink"
+}
+
+// print prints o in the format that the flags ask for.
+func (c *runCmd) print(t *tool, s *session.Session, o *outcome) (err error) {
+	r := runReport{outcome: o, traced: c.Trace, listsIDs: c.Trace || c.Known != nil}
+	var repeated session.Account
+	if run := &o.Timeline.Run; c.Trace && (run.Excerpt != nil || run.LogDropped > 0) {
+		r.stream = func(show func(timeline.Event)) (err error) {
+			again := session.Request{Seen: &o.Recording, Event: func(e *trace.Event) { show(timeline.Detail(e)) }}
+			if !session.Debugged() { // Avoid hitting the same breakpoints and printing the same output twice.
+				again.Print = func(line trace.LogLine) { again.Event(line.Event()) }
+			}
+			repeated, err = s.Investigate(t.ctx, again)
+			return err
+		}
+	}
+	if err = r.write(t, c.JSON); repeated.File == nil || !session.IsWorse(&repeated.Result, &o.Result) {
+		return err
+	}
+
+	// The verdict was printed before the run that supplied the trace.
+	o.Account = repeated
+	o.State, o.Why = session.FailsDifferently, "when the run was repeated for its trace"
+	return errors.Join(err, (&runReport{outcome: o}).write(t, c.JSON))
 }

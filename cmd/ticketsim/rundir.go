@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"ticketing/sim"
 	"ticketing/sim/adapter/host"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/display"
@@ -42,37 +41,29 @@ func (c *runCmd) runDirectory(t *tool) error {
 		p.update(uint64(i), uint64(len(files)), fmt.Sprintf("%d still fail", states[session.StillFails]))
 
 		r, err := c.replayFile(t, file, known)
+		if r.State == session.Unreadable {
+			r.Why = err.Error()
+		}
+		isStopped := t.isInterruption(err) || host.Reached(host.Explain(err))
+		if !isStopped || r.Fails() {
+			c.printLine(t, &r)
+		}
 		if t.isInterruption(err) {
-			stopped = errors.Join(replayError(&r.Replayed), t.unfinished(err,
+			stopped = errors.Join(r.Err(), t.unfinished(err,
 				fmt.Sprintf("%d of %d replay files did not finish, starting with %s", len(files)-i, len(files), file)))
 			break
 		}
-		if host.Reached(host.Explain(err)) {
+		if isStopped {
 			if r.Command != "" { // Otherwise the client did not even start.
 				err = errors.Join(err, limitHint(r.Command))
 			}
 			return errors.Join(failed, err)
-		}
-		if r.State == session.Unreadable {
-			r.Why = err.Error()
 		}
 
 		failed = errors.Join(failed, err)
 		finished++
 		states[r.State]++
 		others += len(r.Others)
-		if c.JSON {
-			t.encode(&r)
-		} else {
-			fmt.Fprint(t.out, t.headline(r.verdict()))
-			for _, other := range r.Others {
-				fmt.Fprintln(t.out, "    another run fails with", other.Result.ID())
-			}
-			if r.Fails() {
-				fmt.Fprintln(t.out, "   ", r.Command)
-			}
-		}
-		t.out.Flush() // The command may be killed during the next file. tool.run reports write errors.
 	}
 
 	summary := fmt.Sprintf("%s: %d still fail, %d fail differently, %d pass, %d no longer reproduce, %d unreadable",
@@ -89,21 +80,34 @@ func (c *runCmd) runDirectory(t *tool) error {
 	return errors.Join(exit.With(status, "%s", summary), stopped)
 }
 
+// printLine prints the outcome of one of the directory's files.
+func (c *runCmd) printLine(t *tool, o *outcome) {
+	defer t.out.Flush() // The command may be killed during the next file. tool.run reports write errors.
+	if c.JSON {
+		t.encode(o)
+		return
+	}
+	fmt.Fprint(t.out, t.headline(o.verdict()))
+	for _, other := range o.Others {
+		fmt.Fprintln(t.out, "    another run fails with", other.Result.ID())
+	}
+	if o.Fails() {
+		fmt.Fprintln(t.out, "   ", o.Command)
+	}
+}
+
 // replayFile loads and replays the file at the given path.
 func (c *runCmd) replayFile(t *tool, path string, known spec.Known) (outcome, error) {
-	file, err := c.load(t, path)
+	request := session.Request{Print: t.showPrint}
+	s, err := c.openFile(t, &request, path, known)
 	if err != nil {
-		return unreadable(path), err
-	}
-	s, err := t.session(file.Spec, c.clientFlags)
-	if err != nil {
-		return unreadable(path), err
+		return outcome{Path: path, State: session.Unreadable}, err
 	}
 	defer s.Close()
 
-	o, err := c.replay(s, path, file, known)
-	if err == nil && s.HidesRuns() {
-		_, err = o.Replayed.File.Replay(s.Showing(t.showPrint), sim.Config{}) // The outcome is already known.
+	o, err := c.investigate(t, s, request, path)
+	if err != nil && !o.Fails() {
+		o.State = session.Unreadable
 	}
-	return o, errors.Join(replayError(&o.Replayed), err)
+	return o, errors.Join(o.Err(), err)
 }

@@ -210,11 +210,13 @@ func (t *tool) adapter(s sim.Spec, w work) (*adapter.Adapter, error) {
 //
 // The session runs simulations in a worker process even when a debugger is attached. Otherwise, breakpoints would
 // trigger in every run, and shrinking a failure takes thousands of runs. Only the run shown to the user should stop at
-// breakpoints; see [session.Session.Showing].
-func (t *tool) session(s sim.Spec, named clientFlags) (*session.Session, error) {
+// breakpoints; see session.Request.Print.
+func (t *tool) session(s sim.Spec, named clientFlags, known spec.Known) (*session.Session, error) {
 	a, err := t.client(s, named)
 	if err != nil {
 		return nil, err
 	}
-	return session.New(session.Interruptible(t.ctx, a)), nil
+	runner := session.New(session.Interruptible(t.ctx, a))
+	runner.Known = known
+	return runner, nil
 }

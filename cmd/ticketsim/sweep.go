@@ -64,7 +64,7 @@ func (c *sweepCmd) Run(t *tool) error {
 	watcher := &sweepWatcher{tool: t, announcer: t.announcer()}
 	plan := sweep.Plan{
 		Spec: spec, Flags: flags, Night: string(c.Night), Dir: c.Out, Workers: c.Jobs.workers(),
-		Named: c.namedChecks(), Comment: report.Comment, Watcher: watcher,
+		Named: c.namedChecks(), Watcher: watcher,
 		Load: func() (in sweep.Inputs, _ error) {
 			in, loadErr = c.load(t, spec, cmp.Or(specErr, flagsErr))
 			return in, loadErr
@@ -269,30 +269,19 @@ func (c *sweepCmd) print(t *tool, r *sweep.Result, err error, mayRun bool) (runE
 // firstTimeline returns the timeline of the first of r's findings, or nil if there is none to show. Unless --out has
 // already done so, it shrinks that finding and updates it.
 func (c *sweepCmd) firstTimeline(t *tool, r *sweep.Result, findings []sweep.Finding) (*timeline.Timeline, error) {
-	if len(findings) == 0 || !findings[0].Fails() {
+	if len(findings) == 0 || findings[0].IsLimit() || !session.Reproducible(&findings[0].Example) {
 		return nil, nil
 	}
-	if findings[0].IsLimit() || !session.Reproducible(&findings[0].Example) {
-		return nil, nil
-	}
-	s, err := t.session(r.Spec, c.clientFlags)
+	s, err := t.session(r.Spec, c.clientFlags, "")
 	if err != nil {
 		return nil, err
 	}
 	defer s.Close()
 
-	if c.Out == "" {
-		p := t.begin(shrinking)
-		defer p.end()
-		s.Progress = p.track
-		first, err := report.Shrink(t.ctx, s, &findings[0])
-		return first, cmp.Or(context.Cause(t.ctx), err)
-	}
-	page, err := report.DrawFinding(s, &findings[0])
-	if page == nil {
-		return nil, cmp.Or(context.Cause(t.ctx), err)
-	}
-	return page.Timeline, nil
+	track, end := t.beginInvestigation("drawing the first finding")
+	defer end()
+	first, err := report.DrawFinding(t.ctx, s, &findings[0], track)
+	return first, cmp.Or(t.unfinished(err, "the first finding is shown without its events"), context.Cause(t.ctx))
 }
 
 // limitHint returns a reason to append to a limit of the host. The command repeats the runs that the limit interrupted.

@@ -22,6 +22,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -37,6 +38,7 @@ import (
 	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
@@ -195,12 +197,12 @@ func (o Options) runSelected(t *testing.T, r rerun) []failure {
 	s := session.New(o.Adapter)
 	defer s.Close()
 	s.Known = r.known(o.Known)
-	res, err := s.Run(r.seed, sim.Config{Spec: o.Spec, Repeat: true})
-	if err = cmp.Or(err, session.Untestable(&res)); err != nil {
-		t.Fatal(err)
+	run, err := s.Investigate(t.Context(), session.Request{Seed: r.seed, Spec: o.Spec, Repeat: true})
+	if err != nil {
+		t.Error(err)
 	}
-	if res.Fails() {
-		(&report.Announcer{Out: os.Stderr}).Found(res.ID(), fmt.Sprint("seed ", r.seed), r.command(t.Name()))
+	if res := run.Result; run.Fails() {
+		(&report.Announcer{Out: os.Stderr}).Found(res.ID(), fmt.Sprint("seed ", res.Seed), r.command(t.Name()))
 		return []failure{{r, res}}
 	}
 	t.Run(r.String(), func(*testing.T) {}) // Otherwise go test would warn that -run matches nothing.
@@ -270,11 +272,15 @@ func (o Options) sweep(ctx context.Context, progress func(*sweep.Total)) (*sweep
 		// Rerun the seed without accepting the violation, so that it fails and is reported like any other failure.
 		r := rerun{seed: total.Violations[id].FirstSeed, knownID: id}
 		s.Known = r.known(o.Known)
-		res, err := s.Run(r.seed, sim.Config{Spec: total.Spec})
+		run, err := s.Investigate(context.Background(), session.Request{Seed: r.seed, Spec: total.Spec})
 		if err != nil {
 			return total, failures, err
 		}
-		failures = append(failures, failure{r, res})
+		if !run.Fails() {
+			seen := sim.Result{Seed: r.seed, Spec: run.Result.Spec, Verdict: sim.Violation, Property: id}
+			run.Result = session.Unrepeatable(seen, run.Result)
+		}
+		failures = append(failures, failure{r, run.Result})
 	}
 
 	if ctx.Err() != nil && total.Seeds < o.Seeds {
@@ -299,7 +305,7 @@ func (o Options) checkShortfalls(total sweep.Total) (err error) {
 func (o Options) explain(ctx context.Context, t *testing.T, f failure, command string) {
 	t.Helper()
 	res := f.result
-	described := display.Inert(report.Describe(&res))
+	described := display.Inert(timeline.Describe(&res))
 	if !session.Reproducible(&res) { // The seed passes when run alone, so replaying it would not help.
 		t.Errorf("%s    of seed %d", described, res.Seed)
 		return
@@ -313,34 +319,17 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 	defer s.Close()
 	s.Known = f.rerun.known(o.Known)
 
-	page, err := shrinkAndDraw(ctx, s, &res)
-	if err != nil {
-		t.Fatalf("%s    of seed %d, not shrunk: %v\n%s", described, res.Seed, err, command)
-	}
-	page.Timeline.Run.Command = command
-	name := filepath.Join(t.ArtifactDir(), "run.html")
-	if err := output.Write(name, page.Write); err != nil {
-		t.Errorf("writing the page: %v", err)
-	}
-
-	text := report.RunText(page.Timeline)
-	if page.Timeline.Result.ID() != res.ID() { // A fresh run can end differently for a nondeterministic client.
-		text = described
-	}
-	t.Error(display.Inert(fmt.Sprintf("seed %d: %s\npage: %s\n%s%s", res.Seed, res.Title(), name, text, command)))
-}
-
-// shrinkAndDraw shrinks the failing run res, if possible, and returns the page of the shortest run.
-func shrinkAndDraw(ctx context.Context, s *session.Session, res *sim.Result) (*report.Run, error) {
 	ctx, cancel := context.WithTimeout(ctx, shrinkTimeout)
 	defer cancel()
-	run, end, err := s.ShrinkSeed(ctx, res)
+	run, err := s.Investigate(ctx, session.Request{Seen: session.Seen(&res), Shrink: 1, Page: true})
 	if err != nil {
-		return nil, err
+		t.Error(err)
 	}
-	page, err := report.Explain(s, run.File)
-	if err == nil && end != "" {
-		page.Timeline.Run.Shrunk, page.Timeline.Run.ShrinkNote = res.Length(), end.Note(1)
+	run.Timeline.Run.Command = command
+	name := filepath.Join(t.ArtifactDir(), "run.html")
+	if err := output.Write(name, func(w io.Writer) error { return report.WriteRun(w, run.Timeline) }); err != nil {
+		t.Errorf("writing the page: %v", err)
 	}
-	return page, err
+	text := fmt.Sprintf("seed %d: %s\npage: %s\n%s%s", res.Seed, res.Title(), name, run.Timeline.RunText(), command)
+	t.Error(display.Inert(text))
 }

@@ -19,7 +19,7 @@ import (
 	"ticketing/sim/property"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/spec"
-	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -124,7 +124,7 @@ func TestPanicShowsFileAndCallers(t *testing.T) {
 	require.Len(t, failures, 1)
 	require.Regexp(t, `^FAIL: panic: a bug\n`+
 		` +at \S+\.handle, simtest_test\.go:\d+\n +at \S+\.Step, simtest_test\.go:\d+\n`,
-		report.Describe(&failures[0]))
+		timeline.Describe(&failures[0]))
 }
 
 // wrongCore reports every denied acquire as granted.

@@ -110,7 +110,7 @@ func (d *driver) replayDefects(a *adapter.Adapter) error {
 	s := session.New(a)
 	defer s.Close()
 	for _, x := range d.Defects {
-		r, err := s.Replay(x.Replay, false)
+		r, err := s.Investigate(context.Background(), session.Request{File: x.Replay})
 		if err != nil {
 			return err
 		}

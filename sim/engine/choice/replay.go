@@ -198,10 +198,14 @@ type Divergence struct {
 	Made  int  // number of earlier draws in the run, including any missing from the recording
 	Want  Draw // the recorded draw; N is 0 if the recording had ended
 	Got   Draw // the draw that the run requested; Value is unset
+	Left  int  // if not 0, the run ended with this many recorded draws left, and only Made is set as well
 }
 
 // Error describes the requested and the recorded draw.
 func (d *Divergence) Error() string {
+	if d.Left > 0 {
+		return fmt.Sprintf("choice: the run ends with %d of its recorded draws left", d.Left)
+	}
 	record := "ends"
 	if d.Want.N > 0 {
 		record = fmt.Sprintf("has %s of %d", d.Want.Name, d.Want.N)

@@ -173,26 +173,35 @@ func init() {
 
 // runOn runs j on r, using r's worker process if it has one.
 func (j job) runOn(r *worker.Runner) (measurement, error) {
-	if r.UsesWorker() {
-		m, crash, err := r.RunBatch(j, nil)
-		if err != nil {
-			return measurement{}, err
-		}
-		if crash == nil {
-			return m.(measurement), nil
-		}
-		// The process crashed. Retry through Runner.Run, which locates the crash and assigns blame.
+	if !r.UsesWorker() {
+		return j.measure(r)
 	}
-	return j.measure(r)
+	m, crash, err := r.RunBatch(j)
+	if err != nil {
+		return measurement{}, err
+	}
+	if crash == nil {
+		return m.(measurement), nil
+	}
+
+	res, err := r.Run(j.Seed, j.config()) // Run locates the crash, and assigns the blame.
+	if err == nil && !res.Fails() {
+		err = fmt.Errorf("%w, but not during a rerun: %s", worker.ErrProcess, crash.Evidence[0])
+	}
+	return measurement{Result: res}, err
 }
 
 // Run implements [worker.Batch].
-func (j job) Run(r, _ *worker.Runner, _ func(*sim.Result)) (any, error) { return j.measure(r) }
+func (j job) Run(r, _ *worker.Runner) (any, error) { return j.measure(r) }
+
+func (j job) config() sim.Config {
+	return sim.Config{Scenario: j.Outage, Checks: spec.CheckContract, Known: tolerated}
+}
 
 func (j job) measure(r *worker.Runner) (measurement, error) {
-	m := newMeter()
-	s := sim.Spec{Scenario: j.Outage, Checks: spec.CheckContract}
-	res, err := r.Run(j.Seed, sim.Config{Spec: s, Known: tolerated, Event: m.observe})
+	m, c := newMeter(), j.config()
+	c.Event = m.observe
+	res, err := r.Run(j.Seed, c)
 	return measurement{Result: res, Metrics: m.finish()}, err
 }
 

@@ -3,7 +3,6 @@ package explore
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"math"
 	"runtime"
 
@@ -53,6 +52,8 @@ type Options struct {
 	//
 	// The path function returns the draws that lead to the current step. It must not be called after Watch returns.
 	Watch func(inClient bool, path func() []choice.Draw)
+	// Found, if not nil, is called with the first violation, before the slow searches for its shortest counterexample.
+	Found func(*Violation)
 
 	noSymmetry bool // disables symmetry reduction, so that tests can validate it
 }
@@ -124,22 +125,21 @@ type Violation struct {
 	Shortest bool          `json:"shortest"` // no violation has a shorter counterexample
 }
 
-// Replay runs the counterexample as an ordinary simulation of scope s and returns its recording. The runner must use
-// the core that was model-checked. Replay returns an error if r.Run does, or if the simulation's verdict differs from
-// v.Verdict.
-//
-// If the first attempt gives a different verdict, Replay retries with [sim.Config.Repeat] in case the bug is in the
-// code that copies the core. The model checker copies the core at every step, but a simulation copies it only when
-// Repeat is set.
-func (v *Violation) Replay(r replay.Runner, s sim.Spec) (run replay.Recording, err error) {
-	path := replay.File{Spec: s, Draws: v.Draws}
-	for _, repeat := range []bool{false, true} {
-		if run, err = path.Replay(r, sim.Config{Repeat: repeat}); err != nil || run.Result.Verdict == v.Verdict {
-			return run, err
-		}
+// Worse returns the more severe of two violations, either of which may be nil. It prefers a in a tie.
+func Worse(a, b *Violation) *Violation {
+	if a == nil || b != nil && b.Verdict.Compare(a.Verdict) < 0 {
+		return b
 	}
-	return run, fmt.Errorf("explore: the counterexample to %s does not reproduce: its replay ends with %v %s",
-		v.Property, run.Result.Verdict, run.Result.Property)
+	return a
+}
+
+// Recording returns the counterexample as a run of the scope s, which a simulation can replay. The model checker copies
+// the core at every step, so a bug in the copying code recurs only with [sim.Config.Repeat].
+func (v *Violation) Recording(s sim.Spec) replay.Recording {
+	res := sim.Result{Spec: s, Verdict: v.Verdict, Property: v.Property, Evidence: v.Evidence(), Step: v.Step, At: v.At}
+	path := replay.OfSeed(&res)
+	path.Seeded, path.Draws = false, v.Draws
+	return replay.Recording{Result: res, File: path}
 }
 
 // Scopes returns the names of the scopes that [Run] accepts.
@@ -189,6 +189,9 @@ func check(newCluster func() *cluster.Cluster, p *config.Params, checks spec.Che
 	if report.Violation == nil {
 		return report
 	}
+	if o.Found != nil {
+		o.Found(report.Violation)
+	}
 
 	// Repeat the search with one worker to get a deterministic counterexample. This time, also compare each copy of the
 	// core with its original. If a faulty copy caused the violation, an ordinary simulation would not reproduce it.
@@ -197,6 +200,7 @@ func check(newCluster func() *cluster.Cluster, p *config.Params, checks spec.Che
 	again := t.run(1)
 	if again.Violation != nil {
 		t.shorten(again.Violation)
+		again.Violation = Worse(again.Violation, report.Violation)
 		return again
 	}
 
@@ -221,7 +225,7 @@ func (t task) shorten(v *Violation) {
 		runtime.GC() // Free the previous search's visited set.
 		r := t.run(1)
 		if r.Violation != nil {
-			*v = *r.Violation
+			*v = *Worse(r.Violation, v)
 			break
 		}
 		if r.Limit == LimitStates || r.Limit == LimitStop || r.Steps >= t.stepsMax {

@@ -80,11 +80,8 @@ func TestEveryScopeKillsMutant(t *testing.T) {
 			require.NotNil(t, r.Violation)
 			require.Equal(t, trace.NotFound, r.Violation.Event.Outcome)
 
-			_, err = r.Violation.Replay(sim.NewRunner(nil), sim.Spec{Scenario: name})
-			require.ErrorContains(t, err, "does not reproduce", "the correct core passes")
-			run, err := r.Violation.Replay(sim.NewRunner(core.New(notFoundForReleased)), sim.Spec{Scenario: name})
-			require.NoError(t, err)
-			res := run.Result
+			require.Equal(t, sim.Pass, replayed(t, r.Violation, nil, sim.Spec{Scenario: name}).Verdict)
+			res := replayed(t, r.Violation, core.New(notFoundForReleased), sim.Spec{Scenario: name})
 			require.Equal(t, r.Violation.Property, res.Property)
 			require.Equal(t, r.Violation.Step, res.Steps)
 			if !r.Violation.Shortest {
@@ -133,9 +130,7 @@ func TestHistoriesAreChecked(t *testing.T) {
 	r, err := Run(faulty, s, Options{})
 	require.NoError(t, err)
 	require.Equal(t, checker.NotFoundWhileHeld, r.Violation.Property)
-	run, err := r.Violation.Replay(sim.NewRunner(faulty), s)
-	require.NoError(t, err)
-	require.Equal(t, r.Violation.Property, run.File.Property)
+	require.Equal(t, r.Violation.Property, replayed(t, r.Violation, faulty, s).Property)
 }
 
 // The history of a random run is always one that the search has checked.
@@ -290,9 +285,7 @@ func TestEndlessPathIsALivelock(t *testing.T) {
 	s := sim.Spec{Scenario: "waiters", Checks: spec.CheckLinearizability} // The timer also breaks rule shut-down.
 	r, err := Run(faulty, s, Options{Workers: 1, StatesMax: 2 * MaxDepth})
 	require.NoError(t, err)
-	run, err := r.Violation.Replay(sim.NewRunner(faulty), s)
-	require.NoError(t, err)
-	require.Equal(t, property.Livelock, run.File.Property)
+	require.Equal(t, property.Livelock, replayed(t, r.Violation, faulty, s).Property)
 }
 
 func TestLimits(t *testing.T) {
@@ -324,4 +317,12 @@ func BenchmarkStates(b *testing.B) {
 		states += check(newCluster, &p, 0, Options{StatesMax: 200_000}).States
 	}
 	b.ReportMetric(float64(states)/b.Elapsed().Seconds(), "states/s")
+}
+
+// replayed returns the replay of v's counterexample on the given core. A panic may be in the code that copies it.
+func replayed(t *testing.T, v *Violation, a *adapter.Adapter, scope sim.Spec) sim.Result {
+	c := sim.Config{Repeat: v.Property == adapter.PropertyPanic}
+	run, err := v.Recording(scope).File.Replay(sim.NewRunner(a), c)
+	require.NoError(t, err)
+	return run.Result
 }

@@ -127,8 +127,7 @@ func TestClientPanicOutsideStepIsAViolation(t *testing.T) {
 		require.NotNil(t, r.Violation)
 		require.Equal(t, adapter.PropertyPanic, r.Violation.Property)
 
-		_, err = r.Violation.Replay(sim.NewRunner(faulty), scope)
-		require.NoError(t, err)
+		require.Equal(t, sim.Violation, replayed(t, r.Violation, faulty, scope).Verdict)
 	}
 }
 

@@ -29,7 +29,6 @@
 package replay
 
 import (
-	"fmt"
 	"slices"
 
 	"ticketing/model/rule"
@@ -55,7 +54,7 @@ type File struct {
 	Symptom  string // see [sim.Result] and [File.Expects]
 	Step     int64  // step at which the failure was detected; 0 if the run passed
 
-	Draws []choice.Draw
+	Draws Draws
 	// Preemptions lists the code locations at which the run preempted a WebAssembly guest; see [File.Locate]. The list
 	// is optional, but helps reproduce a race after the guest's code changes. The draws alone record only how many
 	// preemption points to skip, and in changed code the same count may lead to a different location.
@@ -125,8 +124,7 @@ type Recording struct {
 	File   *File      `json:"-"`
 
 	// Diverged is set if the run was a replay that only approximates its original (see [choice.Replay]). If such a run
-	// passes, the bug is not necessarily fixed. Diverged is a [*choice.Divergence] if the run requested a draw that was
-	// not recorded, and a different error if draws were left over.
+	// passes, the bug is not necessarily fixed. Diverged is a [*choice.Divergence].
 	Diverged error `json:"-"`
 }
 
@@ -157,7 +155,7 @@ func (f *File) Replay(r Runner, c sim.Config) (run Recording, err error) {
 	if d := src.Divergence(); d != nil {
 		run.Diverged = d
 	} else if n := src.Left(); n > 0 {
-		run.Diverged = fmt.Errorf("the run ends with %d of %d draws left", n, len(f.Draws))
+		run.Diverged = &choice.Divergence{Made: len(run.File.Draws), Left: n}
 	}
 	return run, nil
 }

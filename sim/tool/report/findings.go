@@ -2,6 +2,7 @@ package report
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -129,19 +130,19 @@ func findingText(f *sweep.Finding, t *timeline.Timeline) string {
 	if t != nil {
 		shown := *t
 		shown.Run.Explanation = slices.Concat(t.Run.Explanation, differenceLines(&f.Example))
-		return notesText(f) + RunText(&shown)
+		return notesText(f) + shown.RunText()
 	}
 
 	// The file's comment holds the account as it was recorded, unless someone has replaced it with their own words.
 	file, err := replay.Load(f.ReplayFile)
-	hasAccount := err == nil && strings.Contains(file.Comment, failPrefix)
+	hasAccount := err == nil && strings.Contains(file.Comment, timeline.FailPrefix)
 	// The comment describes the recorded run. A different failing step, or a Note, means that another run fails now,
 	// such as a fuzzed one. A file that this sweep wrote still gives its run.
 	isOwn := f.Runs > 0 && f.Recorded == nil
 	if hasAccount && (isOwn || file.Step == f.Shown().Step && f.Note == "") {
 		return notesText(f) + strings.TrimSuffix(file.Comment, "\n") + "\n"
 	}
-	return notesText(f) + logText(f.Shown()) + Describe(f.Shown())
+	return notesText(f) + timeline.LogText(f.Shown()) + timeline.Describe(f.Shown())
 }
 
 // differenceLines returns the line that a sweep added to r's evidence if the client also proved nondeterministic, or
@@ -153,25 +154,39 @@ func differenceLines(r *sim.Result) []string {
 	return r.Evidence[len(r.Evidence)-1:]
 }
 
-// Shrink shrinks the example of a finding that has no replay file, and updates the finding to show the shorter run. It
-// returns that run's timeline, or the example's if it cannot be shrunk. The timeline is nil if the failure does not
-// recur, or if ctx is done first. Any error wraps a host.Limit.
-func Shrink(ctx context.Context, s *session.Session, f *sweep.Finding) (*timeline.Timeline, error) {
-	// The finding's command passes only the example's known entries to --known. Use the same list, so that the command
-	// shrinks to the same run as we do.
-	s.Known = f.Example.Known
-	run, end, err := s.ShrinkSeed(ctx, &f.Example)
-	if err != nil || ctx.Err() != nil {
+// DrawFinding returns the timeline of a failing finding's run, ready for [WriteRun]. It returns nil if s cannot run the
+// finding's replay file, or does not get its failure, as can happen with a different build. A more severe failure is
+// returned as an error with an exit status.
+//
+// A finding without a replay file is drawn only if progress is not nil (see [session.Request]). DrawFinding then
+// shrinks its example, and updates the finding to show the shorter run.
+func DrawFinding(
+	ctx context.Context, s *session.Session, f *sweep.Finding, progress func(done, total uint64),
+) (t *timeline.Timeline, err error) {
+	// The finding's command passes only the entries that it needs to --known. Use the same list, to get the same run.
+	r := session.Request{Page: true}
+	if s.Known = f.ReplayKnown; f.ReplayFile == "" && progress != nil {
+		s.Known, r.Seen, r.Shrink, r.Progress = f.Example.Known, session.Seen(&f.Example), 1, progress
+	} else if r.File, err = replay.Load(f.ReplayFile); err != nil || !f.Fails() {
+		return nil, nil
+	}
+
+	run, err := s.Investigate(ctx, r)
+	isWorse := func(r replay.Recording) bool { return session.IsWorse(&r.Result, &f.Example) }
+	if run.Fails() && slices.ContainsFunc(append(run.Others, run.Recording), isWorse) {
+		return nil, errors.Join(err, run.Err())
+	}
+	if t = run.Timeline; !run.State.Fails() || run.Result.ID() != f.ID || t.Figures == nil {
 		return nil, err
 	}
-	t, err := timeline.Of(s, run.File)
-	if err != nil || t.Result.ID() != f.ID {
-		return nil, err
-	}
-	if end != "" {
-		f.Recorded, f.Shrunk = &run.Result, true
+
+	if r.Seen != nil {
+		f.SetShrunk(&run)
 		f.Command = findingCommand(f)
-		t.Run.Shrunk, t.Run.ShrinkNote = f.Example.Length(), end.Note(1)
 	}
-	return t, nil
+	if t.Run.Command, t.Run.ShrinkNote = f.Command, f.ShrinkNote; f.Shrunk {
+		t.Run.Shrunk = f.Example.Length()
+	}
+	t.Figures.History = "" // One visualization for each finding would make a report slow to load.
+	return t, err
 }

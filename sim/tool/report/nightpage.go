@@ -2,13 +2,13 @@ package report
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	"ticketing/sim"
-	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
@@ -97,7 +97,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		if run == nil {
 			continue
 		}
-		if err := p.add(pageName(i), run.Write); err != nil {
+		if err := p.add(pageName(i), func(w io.Writer) error { return WriteRun(w, run) }); err != nil {
 			return err
 		}
 	}
@@ -151,7 +151,7 @@ func (r *Report) foundText(f *sweep.Finding) string {
 // run reaches a limit of the host. The report can still be written then, without the remaining pages.
 func (r *Report) DrawFindings(s *session.Session) (err error) {
 	for i, f := range r.Findings[:min(len(r.Findings), runPagesMax)] {
-		if r.pages[i], err = DrawFinding(s, &f); err != nil {
+		if r.pages[i], err = DrawFinding(context.Background(), s, &f, nil); err != nil {
 			return err
 		}
 	}
@@ -159,37 +159,4 @@ func (r *Report) DrawFindings(s *session.Session) (err error) {
 }
 
 // FirstTimeline returns the timeline of the first finding, or nil if [Report.DrawFindings] has not drawn it.
-func (r *Report) FirstTimeline() *timeline.Timeline {
-	if r.pages[0] == nil {
-		return nil
-	}
-	return r.pages[0].Timeline
-}
-
-// DrawFinding returns the page of the run in a finding's replay file. It returns nil if s cannot run the file, or does
-// not get the finding's failure, as can happen with a different build.
-func DrawFinding(s *session.Session, f *sweep.Finding) (*Run, error) {
-	file, err := replay.Load(f.ReplayFile)
-	if err != nil || !f.Fails() || !s.CanRun(file.Spec) {
-		return nil, nil
-	}
-	s.Known = f.ReplayKnown
-	// Session.Replay also fuzzes the file, which matters if only a fuzzed run reproduces the failure.
-	again, err := s.Replay(file, false)
-	if err != nil {
-		return nil, err
-	}
-	if !again.State.Fails() || again.Result.ID() != f.ID {
-		return nil, nil
-	}
-	run, err := Explain(s, again.File)
-	if err != nil {
-		return nil, err
-	}
-	run.Timeline.Run.Command = f.Command
-	if f.Shrunk {
-		run.Timeline.Run.Shrunk, run.Timeline.Run.ShrinkNote = f.Example.Length(), f.ShrinkNote
-	}
-	run.History = "" // Omit Porcupine's visualization, because one per finding would make the report slow to load.
-	return run, nil
-}
+func (r *Report) FirstTimeline() *timeline.Timeline { return r.pages[0] }

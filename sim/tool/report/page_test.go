@@ -3,7 +3,6 @@ package report_test
 import (
 	"bytes"
 	"compress/gzip"
-	"context"
 	"encoding/base64"
 	"io"
 	"regexp"
@@ -54,13 +53,11 @@ func TestRunPage(t *testing.T) {
 		require.NoError(t, err)
 		return whole.File.Verdict == sim.Violation && whole.File.Step > 50 && whole.File.Step < 500
 	})
-	short, _, err := s.Shrink(context.Background(), whole)
+	short, err := s.Investigate(t.Context(), session.Request{Seen: &whole, Shrink: 1, Page: true})
 	require.NoError(t, err)
 
-	page, err := report.Explain(s, short.File)
-	require.NoError(t, err)
 	var text bytes.Buffer
-	require.NoError(t, page.Write(&text))
+	require.NoError(t, report.WriteRun(&text, short.Timeline))
 	require.Less(t, text.Len(), 300_000)
 	for _, address := range []string{"http://", "https://", "src="} {
 		require.NotContains(t, strings.ReplaceAll(text.String(), "http://www.w3.org/2000/svg", ""), address)

@@ -1,8 +1,8 @@
 // Package report renders the results of simulations and sweeps.
 //
-//   - [RunText] and [WriteFindings] produce text for a terminal.
+//   - [WriteFindings] produces text for a terminal.
 //   - A [Report] presents the results of sweeps and other CI steps as Markdown, JUnit XML, JSON and HTML.
-//   - [Explain] builds the HTML page for a single run.
+//   - [WriteRun] writes the HTML page for a single run.
 //
 // All formats are generated from the same structured data: [sim.Result], [sweep.Finding] and the events of package
 // [ticketing/sim/tool/report/timeline]. Each HTML page is a single file that loads nothing from the network.
@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"ticketing/sim/tool/output"
+	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -43,7 +44,7 @@ type Report struct {
 
 	History []Night // earlier nightly runs, latest first; they never affect the verdict
 
-	pages [runPagesMax]*Run // by index in Findings; nil for a finding without a page; see DrawFindings
+	pages [runPagesMax]*timeline.Timeline // by index in Findings; nil for a finding without a page; see DrawFindings
 }
 
 // WriteJSON writes the report as a JSON object with these fields:

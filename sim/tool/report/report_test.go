@@ -26,7 +26,6 @@ import (
 	"ticketing/sim/summary"
 	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/replay"
-	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
@@ -131,11 +130,10 @@ func TestHeadingNamesTheOptionThatMatters(t *testing.T) {
 			require.NoError(t, err)
 			return run.Result.Fails() && run.Result.Length() < 100
 		})
-		shrunk, _, err := s.Shrink(t.Context(), run)
+		shrunk, err := s.Investigate(t.Context(), session.Request{Seen: &run, Shrink: 1})
 		require.NoError(t, err)
-		events, err := timeline.Of(s, shrunk.File)
-		require.NoError(t, err)
-		require.Regexp(t, `1 client with ([^;]+, )?`+want+`[,;]`, strings.Join(strings.Fields(RunText(events)), " "))
+		text := strings.Join(strings.Fields(shrunk.Timeline.RunText()), " ")
+		require.Regexp(t, `1 client with ([^;]+, )?`+want+`[,;]`, text)
 	}
 }
 

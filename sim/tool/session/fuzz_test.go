@@ -6,7 +6,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
 	"ticketing/sim/tool/replay"
-	"ticketing/sim/tool/report"
+	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
 )
 
@@ -42,7 +42,7 @@ func FuzzSimulation(f *testing.F) {
 		c := sim.Config{Scenario: "swarm", Source: &source, StepsMax: 20_000}
 		file, res, err := replay.Record(s, 0, c)
 		if err != nil || res.Verdict != sim.Pass && res.Verdict != sim.Unknown {
-			t.Fatalf("%v%s\n%s", err, report.Describe(&res), file.Text())
+			t.Fatalf("%v%s\n%s", err, timeline.Describe(&res), file.Text())
 		}
 	})
 }

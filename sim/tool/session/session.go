@@ -1,7 +1,8 @@
-// Package session runs, replays and shrinks individual simulations, and checks that they are deterministic.
+// Package session runs individual simulations of one client, and investigates their failures.
 //
-// A [Session] reports a panic of the client as a failing result. [Isolate] moves the client into worker processes, so
-// that sessions and sweeps also survive its crashes and hangs. To run many seeds, use package sweep.
+// [Session.Investigate] is the one place that decides whether a failure repeats, and that records, shrinks and explains
+// it. A [Session] reports a panic of the client as a failing result. [Isolate] moves the client into worker processes,
+// so that sessions and sweeps also survive its crashes and hangs. To run many seeds, use package sweep.
 package session
 
 import (
@@ -14,7 +15,6 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
@@ -22,7 +22,6 @@ import (
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/explore"
 	"ticketing/sim/tool/internal/worker"
-	"ticketing/sim/tool/replay"
 )
 
 // ErrDriver means that a driver could not be tested, for example because it violated the simulator's line protocol.
@@ -111,34 +110,29 @@ func Debuggable(a *adapter.Adapter) *adapter.Adapter {
 	return &here
 }
 
-// A Session runs, replays and shrinks individual simulations. Unlike a [sim.Runner], it reports a panic or crash as a
+// A Session runs and investigates individual simulations. Unlike a [sim.Runner], it reports a panic or crash as a
 // failing result, so the caller learns which seed caused it. If the host or the simulator runs out of a resource, the
 // method returns an error that wraps a host.Limit. A Session is not safe for concurrent use.
 type Session struct {
 	// Known lists the violations that do not fail the session's runs. It replaces [sim.Config.Known] in every run.
 	Known spec.Known
-	// Progress, if not nil, is called periodically by Shrink with the number of steps used and the step budget.
-	Progress func(done, total uint64)
-	// ShrinkEffort multiplies Shrink's budget; 0 means 1. The budget is measured in steps, so a given effort produces
-	// the same result on every machine.
-	ShrinkEffort int
 
 	runner *worker.Runner
 }
 
 // New returns a Session that runs clients from adapter a, or this module's client core if a is nil.
-func New(a *adapter.Adapter) *Session { return On(worker.NewRunner(a), "") }
-
-// On returns a Session that uses an existing runner. Package sweep runs its batches of seeds that way.
-func On(r *worker.Runner, known spec.Known) *Session { return &Session{Known: known, runner: r} }
+func New(a *adapter.Adapter) *Session { return &Session{runner: worker.NewRunner(a)} }
 
 // Fresh returns a new session with the same client and known list, which s's earlier runs cannot affect.
-func (s *Session) Fresh() *Session { return On(worker.NewRunner(s.runner.Adapter), s.Known) }
+func (s *Session) Fresh() *Session {
+	return &Session{Known: s.Known, runner: worker.NewRunner(s.runner.Adapter)}
+}
 
 // Linger closes s, and makes its later runs [Lingering].
 func (s *Session) Linger() {
 	_ = s.Close() // The runs so far have their results.
-	s.runner = worker.NewRunner(Lingering(s.runner.Adapter))
+	lingering := worker.NewRunner(Lingering(s.runner.Adapter))
+	s.runner, lingering.Failed = lingering, s.runner.Failed
 }
 
 // Adapter returns the session's client. The caller must not modify it.
@@ -147,7 +141,7 @@ func (s *Session) Adapter() *adapter.Adapter { return s.runner.Adapter }
 // Close stops the worker process and releases the clients' resources. A later run recreates them.
 func (s *Session) Close() error { return s.runner.Close() }
 
-// shrinkSteps returns the step budget for one Shrink call, before scaling for the client's speed.
+// shrinkSteps returns the step budget for shrinking one run, before scaling for the client's speed.
 func (s *Session) shrinkSteps() int { return cmp.Or(s.runner.Adapter.ShrinkSteps, defaultShrinkSteps) }
 
 // budget scales down a step budget for a slow client, so that shrinking or fuzzing takes about as long as it does with
@@ -158,44 +152,15 @@ func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.runner
 // Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid or the run reaches a
 // host.Limit. Panics, crashes and untestable clients are reported as failing results.
 //
-// If the adapter comes from [Isolate], the simulation runs in a worker process, and c.Source must be nil or a type that
-// choice.TakeSnapshot supports. c.Source and the callbacks in c are still called in this process, but the calls lag
-// behind the simulation. If the run crashes or hangs, all calls up to that point are delivered, and
-// [sim.Result.Crashed] reports true.
+// It ignores c.Failed. If the adapter comes from [Isolate], the simulation runs in a worker process, so c must have no
+// source and no other callback. Use [Session.Investigate] to get such a run's draws or events.
 func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) {
 	c.Known = s.Known
 	return s.runner.Run(seed, c)
 }
 
-// Showing returns a runner for displaying a run to the user. It behaves like [Session.Run], with two differences:
-//
-//   - onPrint receives every line printed in the worker process by the client, the simulator or a checker, including
-//     the last lines before a crash. The calls are interleaved in order with calls to Config.Event.
-//   - If this process is [Debugged], the simulation runs in-process, as with [Debuggable].
-//
-// Output from in-process runs is not intercepted.
-func (s *Session) Showing(onPrint func(trace.LogLine)) replay.Runner {
-	return showing{s, onPrint}
-}
-
-// showing is the runner that [Session.Showing] returns.
-type showing struct {
-	session *Session
-	onPrint func(trace.LogLine)
-}
-
-// Run implements [replay.Runner].
-func (s showing) Run(seed uint64, c sim.Config) (sim.Result, error) {
-	c.Known = s.session.Known
-	return s.session.runner.Show(seed, c, s.onPrint)
-}
-
-// HidesRuns reports whether using a worker process may have hidden output or skipped breakpoints. It returns true if
-// the worker printed anything or if a debugger is attached to this process. [Session.Showing] avoids both problems.
-func (s *Session) HidesRuns() bool { return s.runner.HidesRuns() }
-
 // Explore model-checks the session's client on a scope, a configuration small enough to search exhaustively. The
-// arguments are the same as for [explore.Run], except that Options.Watch is ignored.
+// arguments are the same as for [explore.Run], except that Options.Watch and Options.Found are ignored.
 //
 // If the client comes from [Isolate], the search runs in a worker process. A crash or hang is then reported as a
 // violation, with no statistics other than the state count. The returned error may wrap [ErrWorker].

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,7 +20,6 @@ import (
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/internal/worker"
 	"ticketing/sim/tool/replay"
-	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
@@ -28,17 +28,20 @@ var newBuggyCore = demuxtest.New(demuxtest.BusyForTimedOut)
 
 var buggy = core.New(newBuggyCore)
 
-func mustReplay(t *testing.T, s *session.Session, f *replay.File) session.Replayed {
-	r, err := s.Replay(f, false)
+func investigate(t *testing.T, s *session.Session, r session.Request) session.Account {
+	account, err := s.Investigate(t.Context(), r)
 	require.NoError(t, err)
-	return r
+	return account
+}
+
+func mustReplay(t *testing.T, s *session.Session, f *replay.File) session.Account {
+	return investigate(t, s, session.Request{File: f})
 }
 
 // record returns the recording and the result of one seed.
 func record(t *testing.T, s *session.Session, seed uint64, spec sim.Spec) (*replay.File, sim.Result) {
-	file, res, err := replay.Record(s, seed, sim.Config{Spec: spec})
-	require.NoError(t, err)
-	return file, res
+	run := investigate(t, s, session.Request{Seed: seed, Spec: spec, Record: true})
+	return run.File, run.Result
 }
 
 // contended makes an acquire time out in most runs, which exposes the buggy core.
@@ -63,22 +66,17 @@ func frugal(a *adapter.Adapter) *session.Session {
 func TestFailureIsShrunkAndExplained(t *testing.T) {
 	s := frugal(buggy)
 	long := failing(t, s)
-	whole, err := long.Replay(s, sim.Config{})
-	require.NoError(t, err)
-	short, _, err := s.Shrink(context.Background(), whole)
-	require.NoError(t, err)
+	short := investigate(t, s, session.Request{File: long, Shrink: 1})
 	require.Less(t, short.File.Step, long.Step)
 	require.Equal(t, long.Property, short.File.Property)
 	require.Equal(t, long.Symptom, short.File.Symptom)
-	events, err := timeline.Of(s, short.File)
-	require.NoError(t, err)
-	require.Contains(t, events.Text(), " calls acquire: ")
+	require.Contains(t, short.Timeline.Text(), " calls acquire: ")
 
 	canceled, cancel := context.WithCancel(context.Background())
 	cancel()
-	same, end, err := s.Shrink(canceled, whole)
+	same, err := s.Investigate(canceled, session.Request{File: long, Shrink: 1})
 	require.NoError(t, err)
-	require.Equal(t, session.Interrupted, end)
+	require.Contains(t, same.Timeline.Run.ShrinkNote, "stopped early")
 	require.Equal(t, long.Step, same.File.Step)
 }
 
@@ -107,9 +105,8 @@ func TestShrinkKeepsTheOriginalIfTheShorterRunPassesAlone(t *testing.T) {
 			return false
 		}
 		s.Close()
-		run, end, err := s.Shrink(t.Context(), replay.Recording{File: long, Result: res})
-		require.NoError(t, err)
-		return end == session.Unconfirmed && slices.Equal(long.Draws, run.File.Draws)
+		run := investigate(t, s, session.Request{Seen: &replay.Recording{File: long, Result: res}, Shrink: 1})
+		return strings.Contains(run.Timeline.Run.ShrinkNote, "is not shrunk") && slices.Equal(long.Draws, run.File.Draws)
 	})
 }
 
@@ -144,22 +141,19 @@ func TestShrinkingRarelyRunsOutOfMemory(t *testing.T) {
 	})
 
 	starts, exhaustsFrom = 0, 100
-	_, end, err := s.Shrink(t.Context(), run)
-	require.NoError(t, err)
-	require.Equal(t, session.CandidateCrashed, end)
+	shrunk := investigate(t, s, session.Request{Seen: &run, Shrink: 1})
+	require.Contains(t, shrunk.Timeline.Run.ShrinkNote, "a candidate run crashed")
 
 	starts, exhaustsFrom = 0, 1
-	_, end, err = s.ShrinkSeed(t.Context(), &run.Result)
-	require.NoError(t, err)
-	require.Empty(t, end)
-	require.Equal(t, 1, starts)
+	exhausted := investigate(t, s, session.Request{Seed: run.Result.Seed, Spec: run.Result.Spec, Shrink: 1})
+	require.Nil(t, exhausted.Original)
+	require.ErrorContains(t, exhausted.NotShrunk, "runs out of memory")
+	require.Equal(t, 2, starts, "the first run, and one for its events")
 }
 
 func TestShrinkRejectsPassingRun(t *testing.T) {
-	s := session.New(nil)
-	file, res := record(t, s, 1, contended)
-	_, _, err := s.Shrink(context.Background(), replay.Recording{File: file, Result: res})
-	require.EqualError(t, err, "the run passes, so there is nothing to shrink")
+	run := investigate(t, session.New(nil), session.Request{Seed: 1, Spec: contended, Shrink: 1})
+	require.EqualError(t, run.NotShrunk, "the run passes, so there is nothing to shrink")
 }
 
 func TestReplayStates(t *testing.T) {
@@ -306,4 +300,17 @@ func TestInvalidConfigIsAnError(t *testing.T) {
 	}
 	_, err := session.New(&adapter.Adapter{New: core.Default.New}).Run(1, sim.Config{})
 	require.ErrorContains(t, err, "Traits")
+}
+
+// A timeline's recorder passes each event on, so a panic in the receiver stands for a bug in the recorder.
+func TestPanicInAReportKeepsTheViolation(t *testing.T) {
+	s := frugal(buggy)
+	file := failing(t, s)
+	run, err := s.Investigate(t.Context(), session.Request{
+		File: file, Record: true, Page: true, Event: func(*trace.Event) { panic("bug") },
+	})
+	require.ErrorContains(t, err, "the run cannot be explained: panic: bug at ")
+	require.Equal(t, session.StillFails, run.State)
+	require.Equal(t, file.Draws, run.File.Draws)
+	require.Contains(t, run.Timeline.RunText(), "violation of "+file.Property)
 }

@@ -2,6 +2,7 @@ package sweep
 
 import (
 	"cmp"
+	"context"
 	"encoding/gob"
 	"errors"
 	"fmt"
@@ -32,32 +33,30 @@ func init() {
 }
 
 // Run runs b inside a worker process. It implements [worker.Batch].
-func (b batch) Run(primary, verifier *worker.Runner, failed func(*sim.Result)) (any, error) {
-	return b.runOn(primary, verifier, failed)
-}
+func (b batch) Run(primary, verifier *worker.Runner) (any, error) { return b.runOn(primary, verifier) }
 
 // runOn runs the batch on the primary runner and returns the combined results. To check determinism, it reruns the
-// sweep's first seeds and a sample of the others on the verifier, if they pass. It passes the first run of each finding
-// to the failed function.
-func (b batch) runOn(primary, verifier *worker.Runner, failed func(*sim.Result)) (sum Sum, err error) {
+// sweep's first seeds and a sample of the others on the verifier, if they pass. The rerun periodically switches to a
+// copy of the cluster, to test copying too.
+func (b batch) runOn(primary, verifier *worker.Runner) (sum Sum, err error) {
 	primary.TakeProbes() // Leave out the runs since the last batch, such as the rerun of a seed that crashed.
-	first, second := session.On(primary, b.Known), session.On(verifier, b.Known)
-	failedIfNew := func(res *sim.Result) {
-		if res.Fails() && !slices.ContainsFunc(sum.Findings, func(f Finding) bool { return f.ID == res.ID() }) {
-			failed(res)
-		}
-	}
 	for seed := b.Seeds.From; seed < b.Seeds.To; seed++ {
-		res, err := first.Run(seed, sim.Config{Spec: b.Spec, Failed: failedIfNew})
-		if err == nil && !res.Fails() && b.checksDeterminism(seed) {
-			res, err = second.CheckDeterminism(res, failed)
-		}
+		res, err := primary.Run(seed, sim.Config{Spec: b.Spec, Known: b.Known})
 		if err != nil {
 			return Sum{}, err
 		}
+		if !res.Fails() && b.checksDeterminism(seed) {
+			second, err := verifier.Run(seed, sim.Config{Spec: b.Spec, Known: b.Known, CloneEvery: res.CloneInterval()})
+			if err != nil {
+				return Sum{}, err
+			}
+			res = session.Compare(res, second)
+		}
 
-		res = b.confirm(res)
-		failedIfNew(&res) // The history is checked only after the last step.
+		res = b.withEarlierFailure(res)
+		if res.Fails() {
+			primary.Failed(&res) // The runner knows only the failures of single runs.
+		}
 		sum.addResult(&res)
 		if b.UntilFailure && sum.Failed() > 0 {
 			break
@@ -92,10 +91,12 @@ type batchRunner struct {
 }
 
 func newBatchRunner(a *adapter.Adapter, known spec.Known) *batchRunner {
-	return &batchRunner{
+	w := &batchRunner{
 		known: known, primary: worker.NewRunner(a), verifier: worker.NewRunner(a),
 		finder: worker.NewRunner(session.Lingering(a)), examined: map[string]examination{},
 	}
+	w.primary.Failed, w.verifier.Failed, w.finder.Failed = w.observe, w.observe, w.observe
+	return w
 }
 
 func (w *batchRunner) close() {
@@ -116,6 +117,32 @@ func (w *batchRunner) observe(res *sim.Result) {
 // even then.
 func (w *batchRunner) run(b batch) (sum Sum, err error) {
 	w.observed = Sum{}
+	sum, err = w.attempt(b)
+	// If the process died, its seeds ran again, and a failure from the first time may not have recurred.
+	lost := slices.DeleteFunc(slices.Clone(w.observed.Unconfirmed), func(f Finding) bool {
+		isReported := func(g Finding) bool { return !session.IsWorse(&f.Example, &g.Example) }
+		return f.Example.Crashed() || slices.ContainsFunc(sum.Findings, isReported)
+	})
+	if err == nil && len(lost) > 0 {
+		b.Unconfirmed = slices.Concat(b.Unconfirmed, lost)
+		sum, err = w.attempt(b)
+	}
+
+	if !host.Reached(err) {
+		err = cmp.Or(w.examineFindings(&sum), err)
+	}
+	switch {
+	case host.Reached(err): // Count none of the seeds, because a continued sweep reruns the whole batch.
+		return w.observed, &LimitError{Err: err, Seeds: b.Seeds}
+	case errors.Is(err, session.ErrWorker):
+		sum.UnconfirmedCrash = err.Error()
+	}
+	sum.addUnconfirmed(lost...) // The sweep drops those whose seeds it counts.
+	return sum, err
+}
+
+// attempt runs a batch in the way that suits its client.
+func (w *batchRunner) attempt(b batch) (sum Sum, err error) {
 	crashed := false
 	switch {
 	case b.Driver != "":
@@ -123,19 +150,10 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 	case w.primary.UsesWorker():
 		sum, crashed, err = w.runInWorker(w.primary, b)
 	default:
-		sum, err = b.runOn(w.primary, w.verifier, w.observe)
+		sum, err = b.runOn(w.primary, w.verifier)
 	}
 	if crashed {
 		sum.Crashes = 1
-	}
-	if !host.Reached(err) {
-		err = cmp.Or(w.examineFindings(&sum), err)
-	}
-	if host.Reached(err) { // Count none of the seeds, because a continued sweep reruns the whole batch.
-		return w.observed, &LimitError{Err: err, Seeds: b.Seeds}
-	}
-	if errors.Is(err, session.ErrWorker) {
-		sum.UnconfirmedCrash = err.Error()
 	}
 	return sum, err
 }
@@ -145,7 +163,7 @@ func (w *batchRunner) run(b batch) (sum Sum, err error) {
 //
 // Like crashes, driver hangs are slow to detect, so we count them toward worker.CrashesMax.
 func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
-	sum, err = b.runOn(w.primary, w.verifier, w.observe)
+	sum, err = b.runOn(w.primary, w.verifier)
 	for i := range sum.Findings {
 		res := &sum.Findings[i].Example
 		if err := session.Untestable(res); err != nil {
@@ -159,7 +177,7 @@ func (w *batchRunner) runDriver(b batch) (sum Sum, crashed bool, err error) {
 // runInWorker runs a batch in r's worker process. If the process crashes, runInWorker finds the offending seed and
 // returns the sum up to and including that seed.
 func (w *batchRunner) runInWorker(r *worker.Runner, b batch) (sum Sum, crashed bool, err error) {
-	whole, crash, err := r.RunBatch(b, w.observe)
+	whole, crash, err := r.RunBatch(b)
 	if err != nil {
 		return Sum{}, false, err
 	}
@@ -170,8 +188,8 @@ func (w *batchRunner) runInWorker(r *worker.Runner, b batch) (sum Sum, crashed b
 	if b.Seeds.Len() == 1 {
 		crash.Seed, crash.Spec, crash.Known = b.Seeds.From, scenario.ForSeed(b.Spec, b.Seeds.From), b.Known
 		w.observe(crash)
-		// Rerun the seed through session.Session.Run, which locates the crash and converts it to a result.
-		sum, err = b.runOn(w.primary, w.verifier, w.observe)
+		// Rerun the seed through Runner.Run, which locates the crash and converts it to a result.
+		sum, err = b.runOn(w.primary, w.verifier)
 	} else {
 		// The partial sum was lost in the crash. Run the seeds one by one to rebuild it and find the culprit.
 		sum, err = w.runOneByOne(b)
@@ -224,7 +242,10 @@ func (w *batchRunner) examineFindings(sum *Sum) error {
 		} else if fresh.Seed == f.Example.Seed {
 			// The rerun confirmed the failure. Use its evidence, which includes the result of the determinism check. We
 			// compare seeds because w.examine may return a cached result for a different seed.
-			f.Example.Evidence, f.Example.Violations = fresh.Evidence, fresh.Violations
+			f.Example.Evidence = fresh.Evidence
+			if id := adapter.PropertyDeterminism; slices.Contains(fresh.Violations, id) && f.ID != id {
+				f.Example.Violations = append(slices.Clip(f.Example.Violations), id)
+			}
 		}
 		sum.addFindings(f)
 	}
@@ -253,8 +274,10 @@ func (w *batchRunner) examine(f *Finding) (sim.Result, error) {
 	s := session.New(w.primary.Adapter)
 	defer s.Close()
 	s.Known = w.known
-	fresh, err := s.Reconcile(f.Example, sim.Result{})
+	account, err := s.Investigate(context.Background(), session.Request{Seen: session.Seen(&f.Example), Confirm: true})
+	fresh := account.Result
 	if err != nil {
+		w.observe(&fresh)
 		return fresh, err
 	}
 

@@ -10,9 +10,9 @@ import (
 	"ticketing/sim/tool/session"
 )
 
-// MustReplay calls [session.Session.Replay] and fails the test on an error.
-func MustReplay(t *testing.T, s *session.Session, f *replay.File) session.Replayed {
-	r, err := s.Replay(f, false)
+// MustReplay runs a replay file, and fails the test on an error.
+func MustReplay(t *testing.T, s *session.Session, f *replay.File) session.Account {
+	r, err := s.Investigate(t.Context(), session.Request{File: f})
 	require.NoError(t, err)
 	return r
 }
@@ -20,7 +20,7 @@ func MustReplay(t *testing.T, s *session.Session, f *replay.File) session.Replay
 // PlanOf returns a Plan with one worker that prints nothing.
 func PlanOf(dir string, s sim.Spec, flags Flags, in Inputs) *Plan {
 	return &Plan{
-		Spec: s, Flags: flags, Dir: dir, Workers: 1, Comment: noComment, Watcher: phaseWatcher(func(Phase) {}),
+		Spec: s, Flags: flags, Dir: dir, Workers: 1, Watcher: phaseWatcher(func(Phase) {}),
 		Load: func() (Inputs, error) { return in, nil },
 	}
 }

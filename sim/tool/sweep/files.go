@@ -14,14 +14,11 @@ import (
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
 )
 
 const replayExt = ".replay"
-
-// A CommentFunc returns the comment for a replay file, given the result of its run. It must be safe for concurrent use.
-// Most callers use report.Comment.
-type CommentFunc func(*session.Session, *replay.File, *sim.Result) (string, error)
 
 // A savedFile is a replay file that reproduces a failure.
 type savedFile struct {
@@ -103,7 +100,7 @@ func (s *store) link(f *Finding) {
 // saveSeed saves the seed of f's example in a new file.
 func (s *store) saveSeed(f *Finding) error {
 	// Claim the name first. If the sweep were killed in between, its continuation would take the file for another's.
-	name, run := s.newFileName(&f.Example), replay.Recording{Result: f.Example, File: replay.OfSeed(&f.Example)}
+	name, file := s.newFileName(&f.Example), replay.OfSeed(&f.Example)
 	if !slices.Contains(s.result.Written, name) {
 		s.result.Written = append(s.result.Written, name)
 	}
@@ -112,50 +109,52 @@ func (s *store) saveSeed(f *Finding) error {
 		return err
 	}
 	s.files[f.ID] = savedFile{name: name, known: f.Example.Known, seedOnly: true, seed: f.Example.Seed}
-	return s.saveRun(s.recorder, name, run, "the sweep stopped before it recorded the run"+onlyItsSeed)
+	file.Comment = timeline.LogText(&f.Example) + timeline.Describe(&f.Example) +
+		"the sweep stopped before it recorded the run" + session.OnlyItsSeed
+	return s.saveFile(name, file)
 }
 
 // saveDraws replaces the seed in f's file with a recording of f's example. If the run is too long to record, or does
 // not fail in the same way, the file still holds only a seed, and says why.
 func (s *store) saveDraws(f *Finding) error {
-	runner := sessionFor(s.recorder, f)
-	defer runner.Close()
-	file, res, err := replay.Record(runner, f.Example.Seed, session.ConfigOf(&f.Example))
+	run, err := s.record(context.Background(), s.recorder, f.ReplayFile, session.Request{Seen: session.Seen(&f.Example)})
 	if err != nil {
 		return err
 	}
 	saved := s.files[f.ID]
 	saved.tried = append(saved.tried, f.Example.Seed)
 	s.files[f.ID] = saved
-
-	note := ""
-	switch {
-	case res.ID() != f.ID && f.Example.Seed != saved.seed: // The file's seed is at least as good.
+	if run.Result.ID() != f.ID || run.Timeline.IsBare && f.Example.Seed != saved.seed { // The file is at least as good.
 		return nil
-	case res.ID() != f.ID:
-		note = "the recording ended with " + res.ID() + onlyItsSeed
-		file, res = replay.OfSeed(&f.Example), f.Example
-	case file.Seeded:
-		note = "the run is too long to record" + onlyItsSeed
 	}
-	if err := s.saveRun(runner, f.ReplayFile, replay.Recording{Result: res, File: file}, note); err != nil {
+
+	if err := s.saveFile(f.ReplayFile, run.File); err != nil {
 		return err
 	}
-	saved.known, saved.seedOnly, saved.seed = res.Known, file.Seeded, file.Seed
+	saved.known, saved.seedOnly, saved.seed = run.Result.Known, run.File.Seeded, run.File.Seed
 	s.files[f.ID] = saved
 	s.link(f)
 	return s.save()
 }
 
-// sessionFor returns a fresh copy of a session, for the runs of f's example. The caller must close it.
-func sessionFor(template *session.Session, f *Finding) *session.Session {
+// record investigates r.Seen, a failure of the named file, in a fresh copy of a session, and completes its file. If
+// that turns up a worse failure, record adds a finding for it. It is safe for concurrent use.
+func (s *store) record(
+	ctx context.Context, template *session.Session, name string, r session.Request,
+) (session.Account, error) {
 	runner := template.Fresh()
-	// Use only the example's known entries, as its seed's command does, so that the command shrinks to the same run.
-	runner.Known = f.Example.Known
-	return runner
+	defer runner.Close()
+	// Use only the run's known entries, as its seed's command does, so that the command shrinks to the same run.
+	runner.Known = r.Seen.Result.Known
+	r.Record = true
+	run, err := runner.Investigate(ctx, r)
+	if session.IsWorse(&run.Result, &r.Seen.Result) {
+		s.recording.Lock()
+		defer s.recording.Unlock()
+		s.addReplayed(s.otherFinding(&run.Result, name))
+	}
+	return run, err
 }
-
-const onlyItsSeed = ", so the file stores only its seed, which is valid only for this code"
 
 // newFileName returns an unused file name for failure r.
 //
@@ -216,43 +215,24 @@ func (s *store) saveShrunk(ctx context.Context, f *Finding) error {
 	if err != nil || ctx.Err() != nil { // If the user has deleted or damaged the file, leave it that way.
 		return nil
 	}
-	runner := sessionFor(s.session, f)
-	defer runner.Close()
 
 	// Some runs, such as crashes, cannot be shrunk. Their recording may still be shorter than the file.
-	run, end, err := runner.ShrinkSeed(ctx, &f.Example)
+	run, err := s.record(ctx, s.session, f.ReplayFile, session.Request{Seen: session.Seen(&f.Example), Shrink: 1})
 	switch {
 	case err != nil:
 		return err
 	case ctx.Err() != nil: // Shrinking was interrupted, so the finding's --shrink command would not arrive at this run.
 		return nil
-	case run.Result.ID() != f.ID: // The seed no longer fails the same way, so the client is nondeterministic.
-		return nil
-	case run.File.Seeded, !old.Seeded && run.File.Step > old.Step:
+	case run.Result.ID() != f.ID, run.File.Seeded, !old.Seeded && run.File.Step > old.Step:
 		return nil
 	}
 
-	if err := s.saveRun(runner, f.ReplayFile, run, end.Note(1)); err != nil {
+	if err := s.saveFile(f.ReplayFile, run.File); err != nil {
 		return err
 	}
 	f.ReplayKnown, f.SeedOnly = run.Result.Known, false
-	if end != "" {
-		f.Recorded, f.Shrunk, f.ShrinkNote = abridge(run.Result), true, end.Note(1)
-	}
+	f.SetShrunk(&run)
 	return nil
-}
-
-// saveRun saves a recorded run under the given name. The note, if any, ends the file's comment.
-func (s *store) saveRun(runner *session.Session, name string, run replay.Recording, note string) error {
-	if err := run.File.Locate(runner); err != nil {
-		return err
-	}
-	comment, err := s.comment(runner, run.File, &run.Result)
-	if err != nil {
-		return err
-	}
-	run.File.Comment = comment + note
-	return s.saveFile(name, run.File)
 }
 
 // saveFile saves a file that this sweep has recorded.

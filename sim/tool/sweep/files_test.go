@@ -54,8 +54,6 @@ func slow(step func(demux.Core, demux.Time, *demux.Input) []demux.Effect) *adapt
 	return a
 }
 
-func noComment(*session.Session, *replay.File, *sim.Result) (string, error) { return "", nil }
-
 // planned returns a new sweep of the contended Spec into dir.
 func planned(dir string, seeds Range) *Result {
 	return (&Plan{Spec: contended, Flags: Flags{Seeds: seeds}, Dir: dir}).newResult()
@@ -75,7 +73,7 @@ func (v version) begin(t *testing.T, r *Result) *store {
 	t.Cleanup(func() { s.close() })
 	runner := session.New(v.built())
 	r.Build = runner.Build()
-	require.NoError(t, s.begin(runner, noComment))
+	require.NoError(t, s.begin(runner))
 	return s
 }
 
@@ -315,7 +313,7 @@ func TestRecordingThatFailsDifferentlyLeavesASeed(t *testing.T) {
 	file := load(t, f.ReplayFile)
 	require.True(t, file.Seeded)
 	require.Equal(t, "match", file.ID())
-	require.Regexp(t, "^the recording ended with pass, .* valid only for this code", file.Comment)
+	require.Regexp(t, "(?m)^the recording ended with pass, .* valid only for this code", file.Comment)
 }
 
 func TestLimitGetsNoFile(t *testing.T) {

@@ -30,7 +30,7 @@ type Finding struct {
 	// it is the result of shrinking Example. Otherwise the file comes from an earlier sweep or a fuzzed run.
 	Recorded   *sim.Result `json:"recorded,omitempty"`
 	Shrunk     bool        `json:"shrunk,omitempty"`
-	ShrinkNote string      `json:"shrink_note,omitempty"` // see [session.ShrinkEnd.Note]
+	ShrinkNote string      `json:"shrink_note,omitempty"` // see timeline.Run.ShrinkNote
 
 	// Replay is the outcome of running ReplayFile, and Note explains it. They are set only if the finding comes from a
 	// replay file.
@@ -61,6 +61,13 @@ func (f *Finding) seeds() Range { return Range{From: f.Example.Seed, To: f.Examp
 
 // Shown returns the run that reports use to illustrate f.
 func (f *Finding) Shown() *sim.Result { return cmp.Or(f.Recorded, &f.Example) }
+
+// SetShrunk stores the outcome of an investigation that was asked to shrink f's example.
+func (f *Finding) SetShrunk(run *session.Account) {
+	if f.ShrinkNote = run.Timeline.Run.ShrinkNote; run.Original != nil {
+		f.Recorded, f.Shrunk = abridge(run.Result), true
+	}
+}
 
 // findingOf returns a finding consisting of the single run r.
 func findingOf(r *sim.Result) Finding {

@@ -146,10 +146,9 @@ func TestFailureBehindAnAbandonedSeed(t *testing.T) {
 	})
 }
 
-// A replay file's own run passes, a fuzzed run fails with another ID, and a later run is interrupted: first the one
-// that records the failure, and then the next fuzzed run.
+// A replay file's own run passes, a fuzzed run fails with another ID, and a later fuzzed run is interrupted.
 func TestFailureOfAFuzzedRunIsKept(t *testing.T) {
-	for interruptAt, wantFiles := range map[int]int{3: 1, 4: 2} {
+	for _, interruptAt := range []int{3, 4} {
 		synctest.Test(t, func(t *testing.T) {
 			dir := t.TempDir()
 			fixed := &replay.File{Verdict: sim.Violation, Property: "match"}
@@ -174,7 +173,7 @@ func TestFailureOfAFuzzedRunIsKept(t *testing.T) {
 			require.Len(t, r.Replayed, 1)
 			require.True(t, r.Replayed[0].Fails())
 			require.Equal(t, "panic", r.Replayed[0].Example.Property)
-			require.Len(t, replayFiles(t, dir), wantFiles)
+			require.Len(t, replayFiles(t, dir), 2)
 		})
 	}
 }

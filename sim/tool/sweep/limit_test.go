@@ -20,7 +20,6 @@ import (
 	"ticketing/sim/property"
 	"ticketing/sim/simtest/seedtest"
 	"ticketing/sim/tool/replay"
-	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
@@ -45,9 +44,7 @@ var oneClient = sim.Spec{Scenario: "capacity", Clients: 1, Callers: 8, Keys: 1, 
 // planOf returns the plan of a sweep of three seeds.
 func planOf(dir string, first uint64, a *adapter.Adapter) *sweep.Plan {
 	flags := sweep.Flags{Seeds: sweep.Range{From: first, To: first + 3}}
-	plan := sweep.PlanOf(dir, oneClient, flags, sweep.Inputs{Client: a})
-	plan.Comment = report.Comment
-	return plan
+	return sweep.PlanOf(dir, oneClient, flags, sweep.Inputs{Client: a})
 }
 
 // buggyCore returns a core with a bug, and a seed that finds the bug.

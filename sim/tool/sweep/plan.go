@@ -37,8 +37,6 @@ type Plan struct {
 	// Load supplies the remaining inputs, or rejects the sweep. It is called after the first result file is written, so
 	// that a sweep that cannot start does not leave an earlier sweep's verdict as the latest one.
 	Load func() (Inputs, error)
-	// Comment returns the comment at the top of each new replay file.
-	Comment CommentFunc
 	// Watcher follows the sweep's progress.
 	Watcher Watcher
 }
@@ -138,7 +136,7 @@ func (p *Plan) load(ctx context.Context, r *Result, s *store) (*adapter.Adapter,
 	runner := session.New(client)
 	runner.Known, r.Known = in.Known, in.Known
 	r.Code = Code{Build: runner.Build(), Commit: in.Commit, GoVersion: runner.Adapter().GoVersion}
-	return client, s.begin(runner, p.Comment)
+	return client, s.begin(runner)
 }
 
 // unlessInterrupted returns err, or nil if err only says that a run was abandoned.

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -90,7 +89,7 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 
 	runner := s.session.Fresh()
 	defer runner.Close()
-	r, err := runner.Replay(file, false)
+	r, err := runner.Investigate(context.Background(), session.Request{File: file, Record: file.Seeded})
 	if err != nil && !r.State.Fails() {
 		return f, r.Others, err
 	}
@@ -105,7 +104,7 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 	switch untestable := session.Untestable(&r.Result); {
 	case untestable != nil:
 		f.Replay, f.Note = session.Unreadable, s.path(name)+": "+untestable.Error()
-		return f, nil, nil
+		return f, slices.DeleteFunc(r.Others, isUntestable), nil
 	case r.State == session.Unreadable:
 		f.Note = s.path(name) + ": " + r.Why + "; move it to the directory for that client"
 		f.Example.Spec = file.Spec
@@ -115,8 +114,10 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 		r.Result = sim.Result{Spec: file.Spec, Verdict: file.Verdict, Property: file.Property, Symptom: file.Symptom}
 	case !file.Seeded || r.File.Seeded || !r.File.Expects(r.Result): // There are no draws to add.
 	case r.Result.Verdict == sim.Unknown: // A limit gets no file.
-	case file.Expects(r.Result):
-		err = cmp.Or(err, s.addDraws(name, file, r.Recording))
+	case file.Expects(r.Result): // With its draws, the failure outlives a change of the code.
+		r.File.Symptom = file.Symptom // Someone may have edited the ID.
+		saveErr := s.saveFile(name, r.File)
+		file.Seeded, err = saveErr != nil, cmp.Or(err, saveErr)
 	default: // The draws get a file of their own, because this one may be the only test of another bug.
 		r.Others = append(r.Others, r.Recording)
 	}
@@ -136,57 +137,41 @@ func (s *store) runFile(name string) (f Finding, others []replay.Recording, err 
 	return f, r.Others, err
 }
 
-// seedOnlyLine matches the line of a comment that says why the file holds only a seed.
-var seedOnlyLine = regexp.MustCompile(`(?m)^.*` + onlyItsSeed + `\n`)
+func isUntestable(run replay.Recording) bool { return session.Untestable(&run.Result) != nil }
 
-// addDraws adds the draws of a failing run to a file that holds only a seed, so that the failure outlives a change of
-// the code. It updates *file, and keeps its comment and its ID, which someone may have edited.
-func (s *store) addDraws(name string, file *replay.File, run replay.Recording) error {
-	runner := s.recorder.Fresh()
-	defer runner.Close()
-	runner.Known = run.Result.Known
-	recorded := *run.File
-	if err := recorded.Locate(runner); err != nil {
-		return err
-	}
-	recorded.Symptom, recorded.Comment = file.Symptom, seedOnlyLine.ReplaceAllString(file.Comment, "")
-	if recorded.Step != file.Step { // The comment describes another run.
-		account, err := s.comment(runner, run.File, &run.Result)
-		if err != nil {
-			return err
-		}
-		recorded.Comment += account
-	}
-	if err := s.saveFile(name, &recorded); err != nil {
-		return err
-	}
-	*file = recorded
-	return nil
-}
-
-// An otherFailure is one of the [session.Replayed.Others] of the named replay file.
+// An otherFailure is one of the [session.Account.Others] of the named replay file.
 type otherFailure struct {
 	replay.Recording
 	foundIn string
 }
 
-// saveOther adds a finding for a failure that was found while checking an earlier finding, and saves its run.
-func (s *store) saveOther(other otherFailure) (err error) {
-	f := Finding{ReplayFile: other.foundIn, ReplayKnown: s.session.Known, Replay: session.FailsDifferently}
+// otherFinding returns the finding for a failure that turned up while the named file was checked or recorded.
+func (s *store) otherFinding(res *sim.Result, foundIn string) Finding {
+	f := Finding{ReplayFile: foundIn, ReplayKnown: s.session.Known, Replay: session.FailsDifferently}
 	f.Note = "found while checking an earlier finding"
-	f.setExample(&other.Result)
+	f.setExample(res)
+	return f
+}
 
+// saveOther adds a finding for a failure that was found while checking an earlier finding, and saves its run.
+func (s *store) saveOther(other otherFailure) error {
+	f := s.otherFinding(&other.Result, other.foundIn)
+	defer func() { s.addReplayed(f) }()
 	// A fuzzed run has no seed. Without a recording that fails like it, only the earlier file leads to the failure.
-	if other.File.Expects(other.Result) {
-		name := s.newFileName(&other.Result)
-		runner := s.recorder.Fresh()
-		defer runner.Close()
-		if err = s.saveRun(runner, name, other.Recording, ""); err == nil {
-			f.ReplayFile, f.ReplayKnown, f.Replay = name, other.Result.Known, session.StillFails
-			f.SeedOnly = other.File.Seeded
-			s.files[f.ID] = savedFile{name: name, known: f.ReplayKnown, run: abridge(other.Result), seedOnly: f.SeedOnly}
-		}
+	if !other.File.Expects(other.Result) {
+		return nil
 	}
-	s.addReplayed(f)
+
+	other.File.Comment = "" // If there is one, it describes the earlier file's failure.
+	run, err := s.record(context.Background(), s.recorder, other.foundIn, session.Request{Seen: &other.Recording})
+	if run.Result.ID() != f.ID {
+		return err
+	}
+	name := s.newFileName(&other.Result)
+	if err := s.saveFile(name, run.File); err != nil { // The draws are worth saving even if their events are missing.
+		return err
+	}
+	f.ReplayFile, f.ReplayKnown, f.Replay, f.SeedOnly = name, other.Result.Known, session.StillFails, run.File.Seeded
+	s.files[f.ID] = savedFile{name: name, known: f.ReplayKnown, run: abridge(other.Result), seedOnly: f.SeedOnly}
 	return err
 }

@@ -3,11 +3,13 @@ package sweep
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
+	"ticketing/sim/adapter"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/session"
 )
@@ -28,7 +30,8 @@ func TestFailingFileGetsItsDraws(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			file := replay.OfSeed(&failing)
 			file.Seed, file.Symptom = seed, ""
-			file.Comment = "FAIL: what happened\nthe run is too long to record" + onlyItsSeed + "\nsomeone's note\n"
+			file.Comment = "FAIL: what happened\nthe run is too long to record" + session.OnlyItsSeed +
+				"\nsomeone's note\n"
 			dir := t.TempDir()
 			path := filepath.Join(dir, "a.replay")
 			require.NoError(t, file.Save(path))
@@ -39,7 +42,9 @@ func TestFailingFileGetsItsDraws(t *testing.T) {
 			require.False(t, replayDir(t, dir, busy, "")[0].SeedOnly)
 			recorded := requireDraws(t, path)
 			require.Equal(t, file.ID(), recorded.ID())
-			require.Equal(t, "FAIL: what happened\nsomeone's note\n", recorded.Comment)
+			account, isKept := strings.CutPrefix(recorded.Comment, "FAIL: what happened\nsomeone's note\n")
+			require.True(t, isKept, recorded.Comment)
+			require.Equal(t, recorded.Step != file.Step, account != "", "only another run needs another account")
 		})
 	}
 }
@@ -61,12 +66,17 @@ func TestSeedThatFailsDifferentlyGetsAnotherFile(t *testing.T) {
 
 func TestDrawsThatCannotBeSavedAreAnError(t *testing.T) {
 	file := replay.OfSeed(new(seedOf(t, true)))
-	file.Step++ // so that the file needs a new comment
-	plan := PlanOf(t.TempDir(), contended, Flags{}, Inputs{Client: busy.built()})
-	plan.Comment = func(*session.Session, *replay.File, *sim.Result) (string, error) { return "", os.ErrInvalid }
+	var plan *Plan
+	removing := *busy.built()
+	removing.New = func() adapter.Client {
+		os.Remove(filepath.Join(plan.Dir, lockName))
+		return busy.client.New()
+	}
+	plan = PlanOf(t.TempDir(), contended, Flags{}, Inputs{Client: &removing})
 	require.NoError(t, file.Save(filepath.Join(plan.Dir, "a.replay")))
 
 	r, err := plan.Run(t.Context())
-	require.ErrorIs(t, err, os.ErrInvalid)
+	require.ErrorContains(t, err, "the results are not saved")
 	require.True(t, r.Replayed[0].Fails())
+	require.True(t, load(t, filepath.Join(plan.Dir, "a.replay")).Seeded)
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/gofrs/flock"
@@ -32,10 +33,10 @@ type store struct {
 	failed   *Result // the sweep that has failed this night, unless begin has taken it up; otherwise nil
 	lock     *flock.Flock
 
-	session  *session.Session // only a template: each replay file runs in a fresh copy
-	recorder *session.Session // like session, for the runs that save a failure; see [session.Lingering]
-	comment  CommentFunc
-	files    map[string]savedFile // the replay files that fail on this sweep's code, by failure ID
+	session   *session.Session     // only a template: each replay file runs in a fresh copy
+	recorder  *session.Session     // like session, for the runs that save a failure; see [session.Lingering]
+	files     map[string]savedFile // the replay files that fail on this sweep's code, by failure ID
+	recording sync.Mutex           // guards result.Replayed while several findings are shrunk
 
 	savedAt       time.Time // time of the latest checkpoint
 	savedFailures int       // the number of findings, unconfirmed failures and new violations at savedAt
@@ -157,11 +158,11 @@ func (s *store) addFile() error {
 // begin records the Result's Code and Known. If the sweep repeats s.previous, begin returns to that sweep's file
 // instead, and copies its progress and any verdict into the Result. If s.failed is still set afterwards, the sweep must
 // not run.
-func (s *store) begin(runner *session.Session, comment CommentFunc) error {
+func (s *store) begin(runner *session.Session) error {
 	if s == nil {
 		return nil
 	}
-	s.session, s.recorder, s.comment = runner, runner.Fresh(), comment
+	s.session, s.recorder = runner, runner.Fresh()
 	s.recorder.Linger()
 	repeats := s.previous != nil && isSameSweep(s.previous, s.result)
 	switch {

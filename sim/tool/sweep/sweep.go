@@ -6,7 +6,7 @@
 //   - [Run] runs a range of seeds and groups their failures by ID into findings.
 //   - A [Plan] runs a whole sweep. It keeps the [Result] in a directory, along with a replay file for each finding.
 //
-// Package [session] replays and shrinks the findings, and package [ticketing/sim/tool/report] renders the results.
+// Package [session] investigates the findings, and package [ticketing/sim/tool/report] renders the results.
 //
 // [sim.Decide] determines whether a run fails. A failure ID consists of the violated property and a symptom, which
 // distinguishes different violations of the same property. A [Finding] groups all failures with the same ID. Violations

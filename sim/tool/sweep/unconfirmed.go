@@ -61,10 +61,11 @@ func (r *Result) settle() {
 	r.UnconfirmedCrash = ""
 }
 
-// confirm returns the result to count for a run. If the seed has failed before, it fails even if this run does not.
-func (b batch) confirm(res sim.Result) sim.Result {
+// withEarlierFailure returns the result to count for a run. If the seed has failed before, it fails at least as
+// severely now.
+func (b batch) withEarlierFailure(res sim.Result) sim.Result {
 	for _, f := range b.Unconfirmed {
-		if f.Example.Seed == res.Seed && (!res.Fails() || res.Verdict == sim.Unknown) {
+		if f.Example.Seed == res.Seed && session.IsWorse(&f.Example, &res) {
 			return session.Unrepeatable(f.Example, res)
 		}
 	}

@@ -111,16 +111,17 @@ func (c *crash) blame(inClient bool) blame {
 	return blameSimulator
 }
 
-// setFailure records c as the failure in res, using the verdict and property from b.
-func (c *crash) setFailure(res *sim.Result, b blame) {
+// result returns res with c as its failure, using the verdict and property from b.
+func (c *crash) result(res sim.Result, b blame) *sim.Result {
 	if c.hang {
-		SetFailure(res, b.verdict, b.hangProperty, c.reason)
+		SetFailure(&res, b.verdict, b.hangProperty, c.reason)
 	} else {
-		SetFailure(res, b.verdict, b.crashProperty, "the process died during this step: "+c.reason)
+		SetFailure(&res, b.verdict, b.crashProperty, "the process died during this step: "+c.reason)
 		res.Symptom = trace.Slug(c.reason) // Report stack overflows, os.Exit calls and so on as separate findings.
 	}
 	if c.panicked != "" {
 		res.Evidence = append(res.Evidence, c.panicked)
 	}
 	res.Evidence = append(res.Evidence, stack.Lines(c.frames)...)
+	return &res
 }

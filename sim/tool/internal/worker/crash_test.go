@@ -8,12 +8,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ticketing/client/demux/demuxtest"
+	"ticketing/model/history"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/engine/choice"
 	"ticketing/sim/tool/internal/worker"
+	"ticketing/sim/tool/replay"
+	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
 )
 
@@ -80,13 +83,17 @@ func TestPanicInAnyClientIsAViolation(t *testing.T) {
 	}
 }
 
+func seedOf(s sim.Spec) *replay.File {
+	return replay.OfSeed(&sim.Result{Seed: 1, Spec: s, Verdict: sim.Pass})
+}
+
 // runIsolated runs a seed in a worker process, which is the test t.
 func runIsolated(t *testing.T, a *adapter.Adapter) sim.Result {
 	s := worker.NewRunner(session.Isolate(a, "-test.run=^"+t.Name()+"$"))
 	defer s.Close()
-	res, err := s.Run(1, observed)
+	out, err := s.Simulate(worker.Simulation{File: seedOf(shortRun), Timeline: true})
 	require.NoError(t, err)
-	return res
+	return out.Result
 }
 
 func TestCrashInsideClientIsAViolation(t *testing.T) {
@@ -95,22 +102,19 @@ func TestCrashInsideClientIsAViolation(t *testing.T) {
 	require.Contains(t, res.Evidence[1], "recurse, crash_test.go:")
 }
 
-// A worker sends its calls in bulk, and sends them again when it locates a crash. Each must arrive exactly once.
-func TestLongRunDeliversEveryCallBeforeItsCrash(t *testing.T) {
+// A worker that crashes returns nothing, so the run is repeated. Its events must still arrive exactly once.
+func TestLongRunDeliversEverythingBeforeItsCrash(t *testing.T) {
 	const lastStep = 3000
-	observe := func(isolate func(*adapter.Adapter) *adapter.Adapter, crash func()) (events []string, _ []choice.Draw) {
-		steps, starts := 0, 0
+	observe := func(isolate func(*adapter.Adapter) *adapter.Adapter, crash func()) (events []string, _ replay.Draws) {
+		steps := 0
 		r := worker.NewRunner(isolate(strangers("Step", func() {
 			if steps++; steps == lastStep {
 				crash()
 			}
 		})))
 		defer r.Close()
-		var seeded choice.Seeded
-		seeded.Reset(1)
-		draws := choice.Recorder{Source: &seeded}
-		res, err := r.Run(1, sim.Config{
-			Scenario: "calm", Ops: lastStep, Source: &draws, Start: func(*trace.Header) { starts++ },
+		out, err := r.Simulate(worker.Simulation{
+			File: seedOf(sim.Spec{Scenario: "calm", Ops: lastStep}), Draws: worker.Always, Timeline: true,
 			Event: func(e *trace.Event) {
 				if e.Kind != trace.BytesInFlight { // Only a process that survives the run reports these.
 					events = append(events, fmt.Sprint(e.Step, e.At, e))
@@ -118,18 +122,43 @@ func TestLongRunDeliversEveryCallBeforeItsCrash(t *testing.T) {
 			},
 		})
 		require.NoError(t, err)
-		require.True(t, res.Fails())
-		require.Equal(t, 1, starts)
-		return events, draws.Draws
+		require.True(t, out.Result.Fails())
+		require.Len(t, events, out.Timeline.Traced)
+		return events, out.File.Draws
 	}
 
 	events, draws := observe(func(a *adapter.Adapter) *adapter.Adapter {
 		return session.Isolate(a, "-test.run=^"+t.Name()+"$")
 	}, func() { os.Exit(7) })
 	wantEvents, wantDraws := observe(func(a *adapter.Adapter) *adapter.Adapter { return a }, func() { panic("bug") })
-	require.Greater(t, min(len(events), len(draws)), worker.CallsMax)
 	require.Equal(t, wantEvents, events)
 	require.Equal(t, wantDraws, draws)
+}
+
+// What a worker returns must render like what the same run yields in this process, or when its events are streamed.
+func TestOutcomeIsTheSameWhereverItIsBuilt(t *testing.T) {
+	buggy := core.New(demuxtest.New(demuxtest.BusyForTimedOut))
+	isolated := worker.NewRunner(session.Isolate(buggy, "-test.run=^"+t.Name()+"$"))
+	defer isolated.Close()
+	render := func(r *worker.Runner, s worker.Simulation) (text string, draws replay.Draws) {
+		out, err := r.Simulate(s)
+		require.NoError(t, err)
+		var b strings.Builder
+		require.NoError(t, report.WriteRun(&b, out.Timeline))
+		require.NoError(t, history.WriteText(&b, out.History))
+		return out.Timeline.RunText() + b.String(), out.File.Draws
+	}
+
+	for seed := range uint64(10) {
+		s := worker.Simulation{File: seedOf(sim.Spec{Ops: 32}), Draws: worker.Always, Timeline: true, Figures: true}
+		s.File.Seed, s.History = seed, true
+		wantText, wantDraws := render(worker.NewRunner(buggy), s)
+		for _, s.Event = range []func(*trace.Event){nil, func(*trace.Event) {}} {
+			text, draws := render(isolated, s)
+			require.Equal(t, wantText, text, "seed %d", seed)
+			require.Equal(t, wantDraws, draws, "seed %d", seed)
+		}
+	}
 }
 
 func TestCrashThatDoesNotRecurStillFails(t *testing.T) {

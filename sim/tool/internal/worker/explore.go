@@ -6,10 +6,8 @@ import (
 	"runtime"
 	"runtime/debug"
 
-	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/engine/choice"
-	"ticketing/sim/property"
 	"ticketing/sim/tool/explore"
 )
 
@@ -32,13 +30,13 @@ type exploreJob struct {
 // neverTraced is the exploreJob.TraceFrom value that disables tracing.
 const neverTraced = math.MaxInt
 
-// Explore model-checks r's client on a scope, like [explore.Run]. It ignores Options.Watch.
+// Explore model-checks r's client on a scope, like [explore.Run]. It ignores Options.Watch and Options.Found.
 //
 // If the worker process crashes or hangs, Explore reports a violation along with the path that led to it. In that case,
 // or if the search hits [explore.LimitMemory], the state count is the only statistic available. The returned error may
-// wrap [ErrProcess] or a host.Limit.
+// wrap [ErrProcess] or a host.Limit, and the report still holds any violation that was found before.
 func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, error) {
-	o.Watch = nil
+	o.Watch, o.Found = nil, nil
 	if r.process == nil {
 		return explore.Run(r.Adapter, scope, o)
 	}
@@ -47,41 +45,42 @@ func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, err
 
 	o.Workers = cmp.Or(o.Workers, runtime.GOMAXPROCS(0))
 	j := exploreJob{Scope: scope, Options: o, TraceFrom: neverTraced}
+	var found *explore.Violation // the most severe one, in case its search does not get to report it
+	j.Options.Found = func(v *explore.Violation) { found = explore.Worse(found, v) }
 	end, err := r.runSearch(j)
 
 	// If the search crashed, rerun it with tracing to find the path that led to the crash. Tracing is slow, so it
 	// should start as late as possible. First run the search on a single goroutine, which is deterministic, and note
 	// the last progress report before the crash. Then run it again and start tracing at that point.
+	var unlocated *explore.Violation
 	if end.crash != nil && o.Workers > 1 {
-		parallelCrash := end.crash
+		// A hang or a failed allocation may just reflect the other searchers' CPU and memory use.
+		if !end.crash.hang && !end.crash.isMemoryRefused() {
+			unlocated = end.crash.violation("with several workers: ")
+		}
 		j.Options.Workers = 1
 		end, err = r.runSearch(j)
-		reportIfUnrepeated(&end.Report, parallelCrash)
 	}
 	if end.crash != nil {
+		if !end.crash.isMemoryRefused() {
+			unlocated = end.crash.violation("in one search, but not in its repetition: ")
+		}
 		j.TraceFrom = end.lastPoll.Count
 		end, err = r.runSearch(j)
 	}
 
+	report := end.Report
 	if end.crash != nil {
-		return end.crashReport(), nil
+		report = end.crashReport()
 	}
-	return end.Report, err
+	report.Violation = explore.Worse(cmp.Or(report.Violation, unlocated), found)
+	return report, err
 }
 
-// reportIfUnrepeated ensures that a crash in a parallel search is reported even if a sequential rerun does not
-// reproduce it. The report argument is the result of the rerun. If the rerun visited every state and found nothing, the
-// crash is added to the report as a violation.
-func reportIfUnrepeated(report *explore.Report, c *crash) {
-	if !report.Exhausted() {
-		return
-	}
-	// Ignore hangs and failed allocations, which may just reflect the other searchers' CPU and memory use.
-	if c.hang || c.isMemoryRefused() {
-		return
-	}
-	f := trace.Failure{Property: property.Crash, Notes: []string{"with several workers: " + c.reason}}
-	report.Violation = &explore.Violation{Failure: f, Verdict: sim.Violation}
+// violation describes a crash whose path is not known. The prefix says when it occurred.
+func (c *crash) violation(prefix string) *explore.Violation {
+	res := c.result(sim.Result{}, blameClient)
+	return &explore.Violation{Property: res.Property, Notes: []string{prefix + c.reason}, Verdict: res.Verdict}
 }
 
 // A searchEnd describes how an exploreJob ended and how far it got.
@@ -113,15 +112,13 @@ func (e *searchEnd) isOutOfMemory(traced bool) bool {
 
 // crashReport returns the report for a traced search that crashed.
 func (e *searchEnd) crashReport() explore.Report {
-	var res sim.Result
+	res := e.crash.result(sim.Result{}, e.crash.blame(e.inClient))
 	if e.crash.hang && !e.inClient && !e.crash.simulatorTimeout {
 		// We hit the heap limit in simulator code, but the likely cause is a memory leak in the client. (The limit
 		// already allows for the visited states.) Omit the stack trace, because a slow leak can make any allocation
 		// exceed the limit.
 		leak := crash{hang: true, reason: "the search runs out of memory"}
-		leak.setFailure(&res, blameClient)
-	} else {
-		e.crash.setFailure(&res, e.crash.blame(e.inClient))
+		res = leak.result(sim.Result{}, blameClient)
 	}
 
 	v := &explore.Violation{
@@ -137,6 +134,8 @@ func (r *Runner) runSearch(j exploreJob) (end searchEnd, err error) {
 		switch {
 		case m.Crossing != nil:
 			end.inClient = m.Crossing.InClient
+		case m.Found != nil:
+			j.Options.Found(m.Found)
 		case m.Poll != nil:
 			end.lastPoll = *m.Poll
 			if j.Options.Stop != nil && j.Options.Stop(m.Poll.States) {
@@ -195,6 +194,7 @@ func (s *server) explore(j *exploreJob) (explore.Report, error) {
 			return false
 		}
 	}
+	j.Options.Found = func(v *explore.Violation) { s.send(message{Found: v}) }
 	j.Options.Watch = func(inClient bool, path func() []choice.Draw) {
 		if s.traced && inClient {
 			s.send(message{Path: path()})

@@ -7,6 +7,3 @@ var SimulatorCPU = &simulatorCPU
 
 // Command returns the running worker process of r.
 func (r *Runner) Command() *exec.Cmd { return r.process.cmd }
-
-// CallsMax lets a test check that its run needs more than one message.
-const CallsMax = callsMax

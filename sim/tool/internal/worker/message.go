@@ -20,27 +20,6 @@ type job struct {
 	Explore *exploreJob
 }
 
-// A runJob holds the arguments to Runner.Run. The callbacks and the random source in a Config cannot be sent to another
-// process. Instead, the worker sends the arguments of each call, and the parent makes the call on its behalf.
-type runJob struct {
-	Seed   uint64
-	Config sim.Config          // the source and callbacks are not transmitted
-	Source *choice.Snapshot    // a copy of Config.Source, or nil to draw from Seed
-	Draws  packed[choice.Draw] // Source.Draws, which is sent empty
-
-	SendHeader bool // forward the trace header to the parent's Config.Start
-	SendEvents bool // forward events to the parent's Config.Event
-	SendDraws  bool // mirror draws on the parent's Config.Source
-
-	// Traced makes the worker report the start of every step and every transfer of control to or from the client. It
-	// also disables buffering, which is slow but ensures that no messages are lost in a crash.
-	Traced bool
-	// Shown sends each event and the start of each step at once, so that prints are correctly interleaved with events.
-	Shown bool
-
-	print func(line string) // if not nil, receives the job's printed output; not transmitted
-}
-
 // A shrinkJob holds the arguments to Runner.Shrink.
 type shrinkJob struct {
 	File   *replay.File
@@ -52,20 +31,26 @@ type shrinkJob struct {
 type message struct {
 	Reply *reply // completes a job; also sent at startup to signal readiness
 
-	Failure  *sim.Result   // see [Batch]
-	Header   *trace.Header // argument to Config.Start
-	Calls    *calls
+	Failure *sim.Result // see Runner.Failed
+
+	// For these fields, see [runJob].
+	Began    bool
+	Header   *trace.Header
+	Events   []trace.Event
+	Draw     *choice.Draw
 	Crossing *crossing
 	Step     *stepStart
+
 	Progress *ShrinkProgress
 	Poll     *poll
-	Path     []choice.Draw // in a traced search, the draws leading to the next call into the client
+	Found    *explore.Violation // see explore.Options.Found
+	Path     []choice.Draw      // in a traced search, the draws leading to the next call into the client
 }
 
 // A reply is the result of a job.
 type reply struct {
 	Sum        any // the result of Batch.Run
-	Result     sim.Result
+	Outcome    Outcome
 	Report     explore.Report
 	Executable uint64 // the worker's [Identity]; set only in its first reply
 	Err        string // the job's error message, if it failed

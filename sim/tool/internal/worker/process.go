@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/host"
 )
@@ -39,16 +40,17 @@ type process struct {
 	dismiss  func()         // asks the process to exit
 	waiter   sync.WaitGroup // the goroutine that waits for the process
 
-	hasPrinted bool // some job printed output; not reset when the worker restarts
+	failed     func(*sim.Result) // receives the failures of every job
+	hasPrinted bool              // some job printed output; not reset when the worker restarts
 }
 
 // newProcess returns a handle to a worker process for the given adapter. It returns nil if a.Worker is unset or if the
 // client is sandboxed. A sandboxed client needs no worker because it cannot hang or crash this process.
-func newProcess(a *adapter.Adapter) *process {
+func newProcess(a *adapter.Adapter, failed func(*sim.Result)) *process {
 	if a.Worker == nil || a.Sandboxed {
 		return nil
 	}
-	return &process{argv: a.Worker, ctx: cmp.Or(a.Interrupt, context.Background())}
+	return &process{argv: a.Worker, ctx: cmp.Or(a.Interrupt, context.Background()), failed: failed}
 }
 
 // An outcome describes how a job ended: with a reply, a crash or, for searches only, a lack of memory.
@@ -168,8 +170,9 @@ func (p *process) request(j job, handle func(*message) bool) (r reply, ok bool) 
 	return p.receive(handle)
 }
 
-// receive reads messages until a reply arrives, and returns the reply. It passes every other message to the handle
-// function. If that function returns false, receive stops the process and returns an empty reply.
+// receive reads messages until a reply arrives, and returns the reply. It passes failures to p.failed, and every other
+// message to the handle function. If that function returns false, receive stops the process and returns an empty
+// reply.
 //
 // If the process exits unexpectedly or is killed for sending a garbled message, ok is false and the caller must call
 // p.wait.
@@ -184,9 +187,9 @@ func (p *process) receive(handle func(*message) bool) (r reply, ok bool) {
 			return reply{}, false
 		case m.Reply != nil:
 			return *m.Reply, true
-		}
-
-		if keepGoing := handle(&m); !keepGoing {
+		case m.Failure != nil:
+			p.failed(m.Failure)
+		case !handle(&m):
 			p.stop()
 			return reply{}, true
 		}

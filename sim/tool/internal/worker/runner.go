@@ -5,12 +5,13 @@
 // command line:
 //
 //  1. The parent re-executes its own binary, which calls [ServeIfWorker] early in main.
-//  2. The parent writes a job to the worker's stdin: a run, a [Batch] of runs, a shrink or a search. The worker
-//     responds with messages on stdout, ending with a reply. message.go defines the protocol, and pipe.go separates the
-//     messages from other output, which the parent discards except in [Runner.Show].
+//  2. The parent writes a job to the worker's stdin: a [Simulation], a [Batch] of runs, a shrink or a search. The
+//     worker replies with the job's result on stdout. Before that, it sends only what must not be lost with the
+//     process, such as failures, and what the user wants to watch. message.go defines the protocol, and pipe.go
+//     separates the messages from other output, which the parent discards unless Simulation.Print is set.
 //  3. A watchdog in the worker terminates the process if a step exceeds its CPU or memory limit.
 //  4. If the process dies without replying, the parent reruns the job in a new process with tracing enabled. A traced
-//     job immediately reports every step and every crossing (a transfer of control between simulator and client). Its
+//     job immediately reports every step, draw and crossing (a transfer of control between simulator and client). Its
 //     last messages show where it crashed and whose code was running.
 //
 // A debugger sees only the process it started, so simulations must run in-process to be debugged; see [Debugged].
@@ -22,6 +23,7 @@ package worker
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path"
 
@@ -34,12 +36,18 @@ import (
 	"ticketing/sim/internal/stack"
 	"ticketing/sim/property"
 	"ticketing/sim/summary"
+	"ticketing/sim/tool/replay"
 )
 
 // A Runner runs simulations for one client. If Adapter.Worker is set and the client is not sandboxed, the simulations
 // run in a worker process. Otherwise they run in this process. A Runner is not safe for concurrent use.
 type Runner struct {
 	Adapter *adapter.Adapter // must not be changed
+
+	// Failed, if not nil, learns of failures as soon as they occur, in whatever simulation the Runner runs, even if the
+	// call that ran it never returns them. It may get a failure more than once, at first with little more than the
+	// verdict, and may get only the first of a call's failures with the same ID. A limit is not a failure.
+	Failed func(*sim.Result)
 
 	local   *sim.Runner
 	process *process // nil if simulations run in-process
@@ -54,7 +62,21 @@ type Runner struct {
 // on first use.
 func NewRunner(a *adapter.Adapter) *Runner {
 	a = cmp.Or(a, core.Default)
-	return &Runner{Adapter: a, local: sim.NewRunner(a), process: newProcess(a)}
+	r := &Runner{Adapter: a, local: sim.NewRunner(a)}
+	r.process = newProcess(a, r.reportFailure)
+	return r
+}
+
+// reportFailure passes res to r.Failed if it is a failure.
+func (r *Runner) reportFailure(res *sim.Result) {
+	if r.Failed != nil && res.Fails() && res.Verdict != sim.Unknown {
+		r.Failed(res)
+	}
+}
+
+// unfinished returns the result of a run that did not get to report one, still without a verdict.
+func unfinished(seed uint64, c sim.Config) sim.Result {
+	return sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed), Known: c.Known}
 }
 
 // untested returns the outcome of a run that err prevented. A [host.Limit] is returned as an error. Any other error
@@ -83,44 +105,29 @@ func (r *Runner) TakeProbes() (map[string]uint64, summary.Examples) { return r.l
 // Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid or the run reaches a
 // [host.Limit]. Panics, crashes and untestable clients are reported as failing results.
 //
-// If r uses a worker process, c.Source must be nil or a type that choice.TakeSnapshot supports. c.Source and the
-// callbacks in c are still called in this process, but the calls lag behind the simulation. If the run crashes, all
-// calls made before the crash are delivered. c.Failed is not called.
+// c.Failed is replaced by r.Failed. If r uses a worker process, c must have no source and no other callback.
 func (r *Runner) Run(seed uint64, c sim.Config) (_ sim.Result, err error) {
 	if c.Spec, err = r.Spec(c.Spec); err != nil {
 		return sim.Result{}, err
 	}
-	if r.process != nil {
-		return r.runInWorker(seed, c, nil)
+	if r.process == nil {
+		return r.runHere(seed, c)
 	}
-	return r.runHere(seed, c)
-}
-
-// Show is like Run, but is meant for runs that are displayed to the user. If a debugger is attached (see [Debugged]),
-// the simulation runs in this process and its output is not intercepted.
-//
-// When the simulation runs in a worker process, onPrint is called with each line that the worker prints, even if it
-// later crashes. Printed lines and events are delivered in the order they occurred. An unterminated line is delivered
-// at the next event or step.
-func (r *Runner) Show(seed uint64, c sim.Config, onPrint func(trace.LogLine)) (_ sim.Result, err error) {
-	if c.Spec, err = r.Spec(c.Spec); err != nil {
-		return sim.Result{}, err
+	if c.Source != nil || c.Start != nil || c.Event != nil || c.Stacks != nil {
+		return sim.Result{}, errors.New("worker: a source or a callback cannot be sent to a worker process")
 	}
-	if r.process != nil && !Debugged() {
-		return r.runInWorker(seed, c, onPrint)
-	}
-	return r.runHere(seed, c)
+	out, err := r.simulateInWorker(Simulation{File: &replay.File{Seed: seed, Seeded: true}, Config: c})
+	return out.Result, err
 }
 
 // HidesRuns reports whether r uses a worker process that gets in the way of debugging. This happens if the worker
 // prints output, which is normally discarded. It also happens under a debugger, because breakpoints do not apply to the
-// worker. [Runner.Show] avoids both problems.
+// worker. Simulation.Print avoids both problems.
 func (r *Runner) HidesRuns() bool { return r.process != nil && (r.process.hasPrinted || Debugged()) }
 
 // runHere runs a seed in this process, converting simulator panics and adapter errors to results. c.Spec must be
 // canonical; see [Runner.Spec]. Any returned error wraps a [host.Limit].
 func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result, err error) {
-	unfinished := sim.Result{Seed: seed, Spec: scenario.ForSeed(c.Spec, seed), Known: c.Known}
 	var current stepStart
 	defer func() {
 		if v := recover(); v != nil {
@@ -132,18 +139,19 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result, err error) 
 				res, err = sim.Result{}, host.Interrupted
 				return
 			}
-			res = unfinished
+			res = unfinished(seed, c)
 			res.Step, res.Steps, res.At = current.Step, current.Step, current.At
 			SetFailure(&res, sim.InternalError, property.SimulatorPanic, fmt.Sprint(v))
 			res.Evidence = append(res.Evidence, stack.Lines(frames)...)
 			res.Symptom = trace.Slug(path.Base(frames[0].File)) // Omit the line number, which changes with edits.
+			r.reportFailure(&res)
 		}
 	}()
 
 	if r.onRun != nil {
 		r.onRun(c.Ops)
 	}
-	r.local.Watch = r.watch
+	r.local.Watch, c.Failed = r.watch, r.reportFailure
 	r.local.OnStep = func(step int64, at trace.Time) {
 		if ctx := r.Adapter.Interrupt; ctx != nil && ctx.Err() != nil {
 			panic(host.Interrupted) // The function deferred above recovers this panic and returns it as an error.
@@ -154,7 +162,7 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result, err error) 
 		}
 	}
 	if res, err = r.local.Run(seed, c); err != nil {
-		return untested(unfinished, err)
+		return untested(unfinished(seed, c), err)
 	}
 	return res, nil
 }
@@ -163,29 +171,24 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result, err error) 
 // batch type and the result type must be registered with package gob.
 type Batch interface {
 	// Run executes the batch on the primary runner and returns the aggregate result. It may double-check runs by
-	// repeating them on the verifier, a second runner with its own simulator and coverage probes. What it
-	// passes to the failed function reaches the parent at once, so that it survives an abandoned batch.
-	Run(primary, verifier *Runner, failed func(*sim.Result)) (sum any, err error)
+	// repeating them on the verifier, a second runner with its own simulator and coverage probes.
+	Run(primary, verifier *Runner) (sum any, err error)
 }
 
 // UsesWorker reports whether r runs simulations in a worker process.
 func (r *Runner) UsesWorker() bool { return r.process != nil }
 
-// RunBatch runs b in the worker process, forwards its failures to the failed function, and returns the result of b.Run.
-// Any returned error comes from b.Run, or wraps [ErrProcess] or a [host.Limit].
+// RunBatch runs b in the worker process, and returns the result of b.Run. Any returned error comes from b.Run, or wraps
+// [ErrProcess] or a [host.Limit].
 //
 // If the process crashes, RunBatch returns a description of the crash instead. It has no seed, Spec or step, and
 // blames the client. Only [Runner.Run] locates a crash.
 //
 // RunBatch must be called only if [Runner.UsesWorker] returns true.
-func (r *Runner) RunBatch(b Batch, failed func(*sim.Result)) (sum any, crash *sim.Result, err error) {
-	end, err := r.process.do(job{Batch: b}, func(m *message) bool {
-		failed(m.Failure)
-		return true
-	})
+func (r *Runner) RunBatch(b Batch) (sum any, crash *sim.Result, err error) {
+	end, err := r.process.do(job{Batch: b}, nil)
 	if end.crash != nil {
-		crash = &sim.Result{}
-		end.crash.setFailure(crash, blameClient)
+		crash = end.crash.result(sim.Result{}, blameClient)
 	}
 	return end.Sum, crash, err
 }

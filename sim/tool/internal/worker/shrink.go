@@ -47,9 +47,12 @@ func (r *Runner) Shrink(f *replay.File, known spec.Known, budget int64, report f
 	if r.process == nil {
 		return r.shrinkHere(f, known, budget, report)
 	}
-	_, err := r.process.do(job{Shrink: &shrinkJob{File: f, Known: known, Budget: budget}}, func(m *message) bool {
+	end, err := r.process.do(job{Shrink: &shrinkJob{File: f, Known: known, Budget: budget}}, func(m *message) bool {
 		return report(*m.Progress)
 	})
+	if end.crash != nil {
+		r.reportFailure(end.crash.result(unfinished(f.Seed, sim.Config{Spec: f.Spec, Known: known}), blameClient))
+	}
 	return err
 }
 

@@ -56,7 +56,7 @@ func repeated(s *timeline.Timeline, events int) *timeline.Timeline {
 // time, which unlike wall-clock time does not depend on the machine's load.
 func BenchmarkTenThousandEvents(b *testing.B) {
 	r := failure(b, "swarm")
-	r.Timeline = repeated(r.Timeline, 10_000)
+	r = repeated(r, 10_000)
 	text := render(b, r)
 	b.ReportMetric(float64(len(text))/1e6, "MB")
 	p := open(b, text, 1440, 900, "light")

@@ -44,20 +44,20 @@ var faulty = core.New(func(o demux.Options) (demux.Core, error) {
 })
 
 // failure returns the page of a run that violates ends-sent. The run is long enough to have filters.
-func failure(t testing.TB, scenario string) *report.Run {
+func failure(t testing.TB, scenario string) *timeline.Timeline {
 	s := session.New(faulty)
 	r := explain(t, s, failingRun(t, s, scenario).File)
-	r.Timeline.Run.Command = "ticketsim run 1"
+	r.Run.Command = "ticketsim run 1"
 	return r
 }
 
 // shrunkFailure is like failure, but returns the page of the shrunk run.
-func shrunkFailure(t testing.TB, scenario string) *report.Run {
+func shrunkFailure(t testing.TB, scenario string) *timeline.Timeline {
 	s := session.New(faulty)
-	short, _, err := s.Shrink(t.Context(), failingRun(t, s, scenario))
+	short, err := s.Investigate(t.Context(), session.Request{Seen: new(failingRun(t, s, scenario)), Shrink: 1})
 	require.NoError(t, err)
 	r := explain(t, s, short.File)
-	r.Timeline.Run.Command = "ticketsim run 1 --shrink"
+	r.Run.Command = "ticketsim run 1 --shrink"
 	return r
 }
 
@@ -72,9 +72,9 @@ func failingRun(t testing.TB, s *session.Session, scenario string) (run replay.R
 	return run
 }
 
-func render(t testing.TB, r *report.Run) []byte {
+func render(t testing.TB, r *timeline.Timeline) []byte {
 	var b bytes.Buffer
-	require.NoError(t, r.Write(&b))
+	require.NoError(t, report.WriteRun(&b, r))
 	return b.Bytes()
 }
 
@@ -101,7 +101,7 @@ const overlapping = `(() => {
 // Long tokens and connection IDs are shortened, and messages have their labels between the clients and the nodes.
 func TestLabelsCoverNoLane(t *testing.T) {
 	s := session.New(nil)
-	var r *report.Run
+	var r *timeline.Timeline
 	seedtest.Find(t, 1000, "makes client 2 read a reply", func(seed uint64) (reads bool) {
 		file, _, err := replay.Record(s, seed, sim.Config{
 			Scenario: "byzantine", Clients: 3, Ops: 12,
@@ -111,11 +111,11 @@ func TestLabelsCoverNoLane(t *testing.T) {
 		r = explain(t, s, file)
 		return reads
 	})
-	for i := range r.Timeline.Connections {
-		r.Timeline.Connections[i].Number = fmt.Sprint(9007199254741033 + i)
+	for i := range r.Connections {
+		r.Connections[i].Number = fmt.Sprint(9007199254741033 + i)
 	}
-	for i := range r.Timeline.Messages {
-		r.Timeline.Messages[i].Brief = "not-found key999 #9007199254741033"
+	for i := range r.Messages {
+		r.Messages[i].Brief = "not-found key999 #9007199254741033"
 	}
 
 	for _, view := range []string{"client 2", "everything"} {
@@ -130,12 +130,12 @@ func TestLabelsCoverNoLane(t *testing.T) {
 
 func TestLongNamesOfLanesStayApart(t *testing.T) {
 	s := session.New(nil)
-	var r *report.Run
+	var r *timeline.Timeline
 	seedtest.Find(t, 100, "uses the twelfth caller", func(seed uint64) bool {
 		file, _, err := replay.Record(s, seed, sim.Config{Scenario: "calm", Callers: 12, Ops: 48})
 		require.NoError(t, err)
 		r = explain(t, s, file)
-		return slices.ContainsFunc(r.Timeline.Events, func(e timeline.Event) bool { return e.Caller == "11" })
+		return slices.ContainsFunc(r.Events, func(e timeline.Event) bool { return e.Caller == "11" })
 	})
 	p := open(t, render(t, r), 390, 900, "light")
 	p.click("everything")
@@ -143,7 +143,7 @@ func TestLongNamesOfLanesStayApart(t *testing.T) {
 }
 
 func TestRun(t *testing.T) {
-	pages := map[string]*report.Run{"short": shrunkFailure(t, "byzantine"), "full": failure(t, "byzantine")}
+	pages := map[string]*timeline.Timeline{"short": shrunkFailure(t, "byzantine"), "full": failure(t, "byzantine")}
 	for kind, r := range pages {
 		text := render(t, r)
 		for _, scheme := range []string{"light", "dark"} {
@@ -153,7 +153,7 @@ func TestRun(t *testing.T) {
 					p := open(t, text, width, 900, scheme)
 					p.requireReadable()
 					require.Equal(t, 2, eval[int](p, `document.querySelectorAll('li.cited').length`))
-					require.Equal(t, r.Timeline.Run.Command,
+					require.Equal(t, r.Run.Command,
 						eval[string](p, `document.querySelector('header code').innerText`))
 					p.screenshot(name)
 					require.Equal(t, []string{"1", "2"},
@@ -240,7 +240,7 @@ func TestFilterStepAndLink(t *testing.T) {
 	r := failure(t, "swarm")
 	p := open(t, render(t, r), 1440, 900, "light")
 	require.Contains(t, eval[string](p, `document.querySelector('.strip').textContent`), "0.00")
-	views := countByView(r.Timeline)
+	views := countByView(r)
 	shown := views["main events"]
 	require.Less(t, shown, views["everything"])
 	require.Equal(t, shown, eval[int](p, countEventsJS))
@@ -304,7 +304,7 @@ func TestKeyboardOnly(t *testing.T) {
 func TestHostileStringsStayText(t *testing.T) {
 	r := failure(t, "byzantine")
 	const hostile = `</script><script>document.title=1</script><img src=x onerror="document.title=1">"'&amp;`
-	s := r.Timeline
+	s := r
 	s.Run.Title = hostile
 	s.Run.Explanation = []string{hostile}
 	s.Run.Command = hostile
@@ -320,15 +320,15 @@ func TestHostileStringsStayText(t *testing.T) {
 	for i := range s.Evidence {
 		s.Evidence[i].Text += hostile
 	}
-	r.History = hostile
+	r.Figures.History = hostile
 	p := open(t, render(t, r), 390, 900, "light")
 	require.Equal(t, hostile, eval[string](p, `document.querySelector('h1').textContent`))
 	require.Equal(t, "seed "+hostile+": "+hostile, eval[string](p, `document.title`))
 	require.Zero(t, eval[int](p, `document.querySelectorAll('img').length`))
 }
 
-func explain(t testing.TB, s *session.Session, f *replay.File) *report.Run {
-	r, err := report.Explain(s, f)
+func explain(t testing.TB, s *session.Session, f *replay.File) *timeline.Timeline {
+	run, err := s.Investigate(t.Context(), session.Request{File: f, Page: true})
 	require.NoError(t, err)
-	return r
+	return run.Timeline
 }

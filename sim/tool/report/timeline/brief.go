@@ -19,7 +19,7 @@ func (r *Recorder) markShown() {
 	t.IsLong = r.index.count > shortRunEvents || t.Run.Excerpt != nil
 	for i := range t.Events {
 		switch e := &t.Events[i]; {
-		case e.isEvidence:
+		case e.IsEvidence:
 			e.Shown = true
 		case e.N == 0, t.IsLong:
 			e.Shown = e.Causal && !r.isRoutine(e)

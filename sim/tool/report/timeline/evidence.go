@@ -20,6 +20,9 @@ func (r *Recorder) explain(res *sim.Result) {
 	t := &r.timeline
 	lines := res.Evidence
 	switch f := res.Failure; {
+	case t.IsBare:
+		t.Evidence, t.Run.Explanation = r.plainEvidence(res), evidenceWithStep(res)
+		return
 	case f != nil && f.Event.Kind != trace.Nothing:
 		t.Evidence = r.invariantEvidence(f)
 		subject := f.Evidence()[0]

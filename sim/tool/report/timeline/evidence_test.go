@@ -162,7 +162,10 @@ func TestReplyToAnother(t *testing.T) {
 	}
 	s := r.Timeline(&sim.Result{Verdict: sim.Violation, Property: "match", Failure: f})
 	require.Equal(t, 3, s.Evidence[1].Event)
-	require.NotNil(t, s.Run.Locks) // the page reads a list, even an empty one
+
+	var lines strings.Builder
+	require.NoError(t, s.WriteJSON(&lines))
+	require.Contains(t, lines.String(), `"locks":[]`, "the page reads a list, even an empty one")
 }
 
 // A note about a call marks that call, although the failure's ID names a dial.
@@ -341,7 +344,7 @@ func TestEvidenceOfLeakedSlot(t *testing.T) {
 		res := sim.Result{Verdict: sim.Violation, Property: f.Property, Failure: f, Evidence: []string{"a leak"}}
 		s := r.Timeline(&res)
 		marked := ""
-		for _, e := range s.Select(func(e *Event) bool { return e.isEvidence }) {
+		for _, e := range s.Select(func(e *Event) bool { return e.IsEvidence }) {
 			marked += e.Kind
 		}
 		require.Equal(t, want, marked)

@@ -30,7 +30,7 @@ func (r *Recorder) markExcerpt(res *sim.Result) {
 	for _, evidence := range r.timeline.Evidence {
 		if evidence.Event > 0 {
 			e := r.event(evidence.Event)
-			e.isEvidence = true
+			e.IsEvidence = true
 			cited = append(cited, e)
 			lastStep = max(lastStep, e.Step)
 		}
@@ -48,13 +48,13 @@ func (r *Recorder) markExcerpt(res *sim.Result) {
 	}
 	r.implicateLifecycles(events, cited, f)
 	for _, e := range events {
-		if e.isEvidence || e.lifecycles.implicated() {
+		if e.IsEvidence || e.lifecycles.implicated() {
 			r.mark(e.N)
 		}
 	}
 	for _, e := range events {
 		// A call can end for a reason outside its own lifecycle, such as another call's cancellation.
-		if e.isEvidence || e.lifecycles.implicated() && e.raw.Kind == trace.OutcomeReached {
+		if e.IsEvidence || e.lifecycles.implicated() && e.raw.Kind == trace.OutcomeReached {
 			r.mark(e.Causes...)
 		}
 	}

@@ -238,7 +238,7 @@ func TestTextShowsUnusualKeys(t *testing.T) {
 func stepsOf(s *Timeline) (shown, cited []int64) {
 	for _, e := range s.Select(func(e *Event) bool { return e.Causal }) {
 		shown = append(shown, e.Step)
-		if e.isEvidence {
+		if e.IsEvidence {
 			cited = append(cited, e.Step)
 		}
 	}

@@ -14,13 +14,6 @@ const (
 	causalLogLinesMax = 20
 )
 
-// Stacks holds a guest client's goroutine stack traces.
-type Stacks struct {
-	Client string   `json:"client"`
-	Step   int64    `json:"step"`  // the stacks were captured after this step
-	Lines  []string `json:"lines"` // nil if the client has crashed
-}
-
 // A logWindow counts client log lines so that the Recorder can enforce LogLinesMax.
 type logWindow struct {
 	added   int // lines added since the last trim

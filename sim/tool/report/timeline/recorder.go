@@ -17,15 +17,11 @@ import (
 	"ticketing/sim/tool/replay"
 )
 
-// Of replays a file and returns the resulting timeline, even if the run diverges from the recording. It fails only if
-// runner.Run does.
-func Of(runner replay.Runner, f *replay.File) (*Timeline, error) {
-	r := NewRecorder(f)
-	run, err := f.Replay(runner, r.Config(sim.Config{}))
-	if err != nil {
-		return nil, err
-	}
-	return r.Timeline(&run.Result), nil
+// Bare returns the timeline of a run whose events were not recorded. The header may be empty.
+func Bare(h *trace.Header, res *sim.Result) *Timeline {
+	r := NewRecorder(nil)
+	r.header = *h
+	return r.Timeline(res)
 }
 
 // A Recorder builds the timeline of one run. Run the simulation with [Recorder.Config], then call [Recorder.Timeline]
@@ -34,6 +30,7 @@ type Recorder struct {
 	window
 	lastStep int64 // events after this step are not recorded
 	log      logWindow
+	marks    plotter
 
 	timeline   Timeline
 	header     trace.Header
@@ -76,6 +73,7 @@ func NewRecorder(f *replay.File) *Recorder {
 	return &Recorder{
 		window:     w,
 		lastStep:   lastStep,
+		marks:      plotter{began: trace.Never},
 		stamps:     map[int]int{},
 		history:    &recorder.Recorder{},
 		index:      newCauseIndex(),
@@ -102,13 +100,14 @@ func (r *Recorder) Config(base sim.Config) sim.Config {
 		r.now, r.step = e.At, e.Step
 		from := r.history.Stamps()
 		r.history.Observe(e)
+		r.marks.observe(e)
 		if e.Fault != fault.None {
 			r.injected[e.Fault] = true
 		}
 		// Count only the events that --trace prints. BytesInFlight just tells us which messages were still in flight at
 		// the end of the run.
 		if e.Kind != trace.BytesInFlight {
-			r.timeline.traced++
+			r.timeline.Traced++
 		}
 		if e.Step <= r.lastStep {
 			r.add(&stamped{Event: e.Clone(), from: from, to: r.history.Stamps()})
@@ -165,7 +164,6 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		Nodes:     r.header.Nodes,
 		Clients:   r.header.Clients,
 		Callers:   r.header.Callers,
-		Locks:     []Name{},
 
 		Summary:    res.Summary,
 		Parameters: r.header.Parameters,
@@ -184,10 +182,11 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		}
 	}
 
-	t.keys = r.header.Keys
+	t.Keys = r.header.Keys
 	if t.Result = *res; res.Crashed() { // A crashed worker process cannot report its faults.
 		t.Result.Injected = r.injected
 	}
+	t.IsBare = len(t.Events) == 0
 	if res.Verdict != sim.Pass {
 		t.Run.Options = r.header.Options
 		r.explain(res)
@@ -252,7 +251,7 @@ func (r *Recorder) History() *model.History {
 
 // Detail renders an event by itself, without a number or causes.
 func Detail(e *trace.Event) Event {
-	return Event{Step: e.Step, At: int64(e.At), Kind: e.Kind.String(), Text: e.String(), raw: *e}
+	return Event{Step: e.Step, At: int64(e.At), Kind: e.Kind.String(), Text: e.String(), Key: e.Key, raw: *e}
 }
 
 // observe appends a trace event to the timeline.

@@ -1,5 +1,5 @@
-// Package timeline turns a run's trace into a human-readable explanation. Call [Of] to replay a file, then
-// [Timeline.Text] or [Timeline.WriteJSON] to render the result.
+// Package timeline turns a run's trace into a human-readable explanation. Observe the run with a [Recorder], then call
+// [Timeline.RunText] or [Timeline.WriteJSON] to render the result.
 //
 // A [Timeline] numbers the events, tracks what happened to each message, links events to their causes, and marks the
 // evidence for a failure. The printed counterexample, the JSON output and the HTML run page are all rendered from it.
@@ -40,7 +40,8 @@ import (
 // formatVersion is the version of the JSON format. It changes when a field is renamed or changes its meaning.
 const formatVersion = 4
 
-// A Timeline is the annotated trace of one run.
+// A Timeline is the annotated trace of one run. Its methods need only exported fields, so package gob can send it to
+// another process.
 type Timeline struct {
 	Run         Run
 	Connections []Connection
@@ -48,12 +49,14 @@ type Timeline struct {
 	Messages    []Message
 	Evidence    []Evidence
 	Stacks      []Stacks // empty unless the caller adds them
+	Figures     *Figures // nil unless the caller adds them
 
 	Result sim.Result
 	IsLong bool // the run has over 200 numbered events, so only those that seem related to its failure are shown
+	IsBare bool // no events were recorded, so only Result describes the run
 
-	keys   []string // see trace.Header.Keys
-	traced int      // number of events in the run's trace, including those that Events lacks
+	Keys   []string // see trace.Header.Keys
+	Traced int      // number of events in the run's trace, including those that Events lacks
 }
 
 // Run identifies a run and gives its verdict.
@@ -164,7 +167,10 @@ type Event struct {
 	Causal bool  `json:"causal,omitempty"` // whether this event or log line helps explain the failure
 	Shown  bool  `json:"shown,omitempty"`  // whether the text and the HTML page show the event by default
 
-	isEvidence bool
+	IsEvidence bool  `json:"-"`
+	Key        int16 `json:"-"` // see trace.Event.Key
+
+	// Only the Recorder may read these fields.
 	lifecycles lifecycles
 	raw        trace.Event // the event as it was emitted; zero for kindWant
 }

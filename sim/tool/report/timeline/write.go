@@ -15,6 +15,9 @@ import (
 // Text returns the shown events (see Event.Shown) as a table that fits [display.Columns], with the evidence marked by
 // ">". The last few log lines before a failure are interleaved with the events. A final line says what is missing.
 func (t *Timeline) Text() string {
+	if t.IsBare {
+		return LogText(&t.Result)
+	}
 	events := t.Select(func(e *Event) bool { return e.Shown })
 
 	stepWidth, timeWidth := len("step"), len("time (s)")
@@ -27,7 +30,7 @@ func (t *Timeline) Text() string {
 	var b strings.Builder
 	t.write(&b, heading, slices.Values(events), func(e *Event) string {
 		when := fmt.Sprintf("%s%*d  %*s  ", e.mark(), stepWidth-1, e.Step, timeWidth, trace.Seconds(trace.Time(e.At)))
-		if e.raw.Kind == trace.ClientLogged { // Leave log lines unwrapped so that they remain searchable.
+		if e.Kind == trace.ClientLogged.String() { // Leave log lines unwrapped so that they remain searchable.
 			return when + e.Text + "\n"
 		}
 		return display.Wrap(when+e.Brief, len(when)+2)
@@ -36,9 +39,7 @@ func (t *Timeline) Text() string {
 	if t.IsLong {
 		b.WriteString("the run is long, so only the events that seem related are shown\n")
 	}
-	if t.traced > 0 { // The repetition of a long run that passed collects no events, and can still fail.
-		fmt.Fprintf(&b, "run --trace shows all %d events, and the parameters\n", t.traced)
-	}
+	fmt.Fprintf(&b, "run --trace shows all %d events, and the parameters\n", t.Traced)
 	return b.String()
 }
 
@@ -56,12 +57,12 @@ func (t *Timeline) write(w io.Writer, heading string, events iter.Seq[*Event], f
 		}
 		used[trace.None] = true
 		if e.Kind != kindWant {
-			used[e.raw.Key] = true
+			used[e.Key] = true
 		}
 		fmt.Fprint(w, format(e))
 	}
 
-	for i, key := range t.keys {
+	for i, key := range t.Keys {
 		if lock := lockName(int16(i), key); used[int16(i)] && lock.Quoted != "" {
 			fmt.Fprintf(w, "lock %s has the key %s\n", lock.Name, lock.Quoted)
 		}
@@ -85,7 +86,7 @@ func (e *Event) Line() string {
 }
 
 func (e *Event) mark() string {
-	if e.isEvidence {
+	if e.IsEvidence {
 		return ">"
 	}
 	return " "
@@ -102,7 +103,9 @@ func (t *Timeline) WriteJSON(w io.Writer) error {
 		}
 	}
 
-	write("run", &t.Run)
+	run := t.Run
+	run.Locks = append([]Name{}, run.Locks...) // Write an empty list instead of null.
+	write("run", &run)
 	for _, c := range t.Connections {
 		write("connection", c)
 	}

@@ -1,21 +1,55 @@
-package report
+package timeline
 
 import (
 	"math/bits"
 	"slices"
+	"strings"
 	"time"
 
+	"ticketing/checker"
 	"ticketing/model"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
+	"ticketing/sim"
 )
+
+// Figures are the parts of a run's HTML page that cover the whole run.
+type Figures struct {
+	Plot    *Plot  // nil if the run is short
+	History string // Porcupine's visualization, as HTML; empty if the run is long or has no operations
+}
+
+const (
+	plotOpsMin          = 100
+	visualizationOpsMax = 2000
+)
+
+// Figures draws the recorded run, which must have ended with res.
+func (r *Recorder) Figures(res *sim.Result) *Figures {
+	failure := trace.Never
+	if res.Verdict != sim.Pass {
+		failure = res.At
+	}
+
+	var f Figures
+	var page strings.Builder
+	h := r.History()
+	if len(h.Ops) >= plotOpsMin {
+		f.Plot = r.marks.plot(h, failure)
+	}
+	fits := len(h.Ops) > 0 && len(h.Ops) <= visualizationOpsMax
+	if fits && checker.New().Visualize(&page, h, checker.Check(h)) == nil {
+		f.History = page.String()
+	}
+	return &f
+}
 
 // plotColumns is a plot's horizontal resolution. Points with the same column, latency and outcome are merged, which
 // bounds the plot's size for long runs.
 const plotColumns = 600
 
-// A plot is an overview of a whole run, similar to Jepsen's latency plots. Times are expressed as column numbers.
-type plot struct {
+// A Plot is an overview of a whole run, similar to Jepsen's latency plots. Times are expressed as column numbers.
+type Plot struct {
 	Columns    int        `json:"columns"`
 	End        trace.Time `json:"end_ns"`
 	Operations int        `json:"operations"`
@@ -47,7 +81,7 @@ func (p *plotter) observe(e *trace.Event) {
 	case trace.FaultsBegan:
 		p.began = e.At
 	case trace.FaultsEnded:
-		if p.began == trace.Never {
+		if p.began == trace.Never && len(p.bursts) > 0 { // The events may begin in the middle of a burst.
 			p.bursts[len(p.bursts)-1][1] = e.At
 		}
 		p.began = trace.Never
@@ -62,7 +96,7 @@ func (p *plotter) observe(e *trace.Event) {
 }
 
 // plot builds the plot for history h. failure is the time of the run's failure, or trace.Never if it passed.
-func (p *plotter) plot(h *model.History, failure trace.Time) *plot {
+func (p *plotter) plot(h *model.History, failure trace.Time) *Plot {
 	// End the plot at the last operation rather than at the end of the run. A run can sit idle for a long time after
 	// its last operation, waiting for leases to expire and faults to stop.
 	var end trace.Time
@@ -76,7 +110,7 @@ func (p *plotter) plot(h *model.History, failure trace.Time) *plot {
 	}
 	column := func(at trace.Time) int { return int(min(at, end) / (end/plotColumns + 1)) }
 
-	v := &plot{Columns: plotColumns, End: end, Operations: len(h.Ops), Failure: -1, Points: map[string][][2]int64{}}
+	v := &Plot{Columns: plotColumns, End: end, Operations: len(h.Ops), Failure: -1, Points: map[string][][2]int64{}}
 	if failure != trace.Never {
 		v.Failure = column(failure)
 	}

@@ -1,4 +1,4 @@
-package main
+package session_test
 
 import (
 	"fmt"
@@ -11,7 +11,6 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
-	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/session"
 )
 
@@ -45,15 +44,27 @@ func TestStacks(t *testing.T) {
 	for crashes, earlier := range map[bool]int64{false: 0, true: 1} {
 		a := *core.Default
 		a.New = func() adapter.Client { return &dumper{Client: core.Default.New(), crashes: crashes} }
-		s := session.New(&a)
-		file, res, err := replay.Record(s, 1, sim.Config{Scenario: "calm", Clients: 1, Callers: 1})
-		require.NoError(t, err)
+		spec := sim.Spec{Scenario: "calm", Clients: 1, Callers: 1}
+		run := investigate(t, session.New(&a), session.Request{Seed: 1, Spec: spec, Stacks: true})
 
 		var out strings.Builder
-		stacks, err := stacksAt(s, file, &res)
-		require.NoError(t, err)
-		printStacks(&out, stacks)
-		want := fmt.Sprintf("the goroutines of client 0 after step %d:\n    %d inputs\n", res.Step-earlier, 3-earlier)
+		run.Timeline.WriteStacks(&out)
+		want := fmt.Sprintf("the goroutines of client 0 after step %d:\n    %d inputs\n", run.Result.Step-earlier,
+			3-earlier)
 		require.Equal(t, want, out.String())
 	}
+}
+
+// The stacks come from a simulation of their own, which counts like any other.
+func TestFailureWhileCollectingStacksCounts(t *testing.T) {
+	starts := 0
+	a := *core.Default
+	a.New = func() adapter.Client {
+		if starts++; starts == 3 {
+			return &dumper{Client: core.Default.New()}
+		}
+		return core.Default.New()
+	}
+	run := investigate(t, session.New(&a), session.Request{Spec: sim.Spec{Scenario: "calm", Clients: 1}, Stacks: true})
+	require.ErrorContains(t, run.Err(), "another run fails with panic")
 }

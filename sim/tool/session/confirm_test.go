@@ -13,7 +13,6 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
-	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
@@ -79,14 +78,13 @@ func TestClientIsBlamed(t *testing.T) {
 			}
 			found := total.Findings[0].Example
 
-			file, res, err := replay.Record(session.New(a), found.Seed, session.ConfigOf(&found))
-			require.NoError(t, err)
+			run := investigate(t, session.New(a), session.Request{Seen: session.Seen(&found), Record: true})
 			if bug == "keeps Input.Data" { // The run breaks a rule by itself, and only repetitions show the reason.
 				require.Equal(t, "order", found.Property)
 				found.Evidence = found.Evidence[:len(found.Evidence)-1]
 			}
-			require.Equal(t, found.Evidence, res.Evidence)
-			require.Equal(t, session.StillFails, mustReplay(t, session.New(a), file).State)
+			require.Equal(t, found.Evidence, run.Result.Evidence)
+			require.Equal(t, session.StillFails, mustReplay(t, session.New(a), run.File).State)
 		})
 	}
 }
@@ -112,12 +110,12 @@ func TestSimulatorIsBlamed(t *testing.T) {
 	s := session.New(nil)
 	res, err := s.Run(1, sim.Config{Spec: shortRun})
 	require.NoError(t, err)
-	res.Hash++
-	var early string
-	res, err = s.CheckDeterminism(res, func(r *sim.Result) { early = r.ID() })
-	require.NoError(t, err)
-	require.Equal(t, "client-determinism", early)
-	require.Equal(t, sim.InternalError, res.Verdict)
+	second := res
+	second.Hash++
+	differing := session.Compare(res, second)
+	require.Equal(t, "client-determinism:two-runs-differ", differing.ID())
+	run := investigate(t, s, session.Request{Seen: session.Seen(&differing), Confirm: true})
+	require.Equal(t, sim.InternalError, run.Result.Verdict)
 
 	// The clients cannot know that only the first run has callers who cancel.
 	fickle, cancel := *core.Default, true
@@ -155,8 +153,7 @@ func TestViolationThatDoesNotRecurIsTheClients(t *testing.T) {
 	res, err := s.Run(1, sim.Config{Spec: shortRun})
 	require.NoError(t, err)
 	res.Verdict, res.Property = sim.Violation, "recovers"
-	res, err = s.Reconcile(res, sim.Result{})
-	require.NoError(t, err)
+	res = investigate(t, s, session.Request{Seen: session.Seen(&res), Confirm: true}).Result
 	require.Equal(t, "client-determinism:only-within-the-sweep", res.ID())
 	require.False(t, session.Reproducible(&res))
 }
