@@ -27,8 +27,8 @@ import (
 	"ticketing/sim/tool/session"
 )
 
-// TestMain provides three programs to the scripts: ticketsim itself; ticketbad, whose client core reports a wrong
-// outcome; and ticketcrash, whose core is crashingStep, and prints what $PRINT says.
+// TestMain provides four programs to the scripts: ticketsim itself; ticketbad, whose client core reports a wrong
+// outcome; ticketcrash, whose core is crashingStep, and prints what $PRINT says; and ticketflaky (see flakyAdapter).
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
 		"ticketsim": scripted(func() *adapter.Adapter { return core.Default }),
@@ -41,6 +41,7 @@ func TestMain(m *testing.M) {
 			}
 			return a
 		}),
+		"ticketflaky": scripted(flakyAdapter),
 		"ticketcrash": scripted(func() *adapter.Adapter {
 			a := core.New(demuxtest.New(printingStep))
 			a.StepCPU, _ = time.ParseDuration(cmp.Or(os.Getenv("STEP_CPU"), "1m"))
