@@ -51,7 +51,7 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 	if crashKind == "refuse" && in.Kind == demux.InputAcquire {
 		return []demux.Effect{{Kind: demux.EffectComplete, Op: in.Op, Outcome: demux.NotSent}}
 	}
-	if crashKind == "killed" {
+	if crashKind == "killed" || crashKind == "killed-or-panic" {
 		killAfterManySteps()
 	}
 	if crashKind == "worn-out" && stepsTaken.Add(1) == 3000 {
@@ -76,7 +76,7 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 	case "huge":
 		limitAddressSpace()
 		kept = make([]byte, math.MaxInt32)
-	case "panic":
+	case "panic", "killed-or-panic":
 		return core.Step(now, nil)
 	case "exit":
 		os.Exit(0)

@@ -20,7 +20,6 @@ import (
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/replay"
 	"ticketing/sim/tool/report"
-	"ticketing/sim/tool/report/timeline"
 	"ticketing/sim/tool/session"
 )
 
@@ -244,23 +243,23 @@ func (c *exploreCmd) conclude(t *tool, s *session.Session, x *exploration) error
 
 	t.announcer().Found(v.ID(), "scope "+x.Scope, c.command(x.Scope))
 	files := c.files(x.Scope)
-	o, err := t.investigate(s, session.Request{
+	r := session.Request{
 		Seen: new(v.Recording(x.spec)), Confirm: true, Shrink: 1, Record: files.record != "", Page: files.html != "",
 		Print: t.showPrint,
-	}, "replaying the counterexample")
-	o.Command = c.command(x.Scope)
+	}
+	o, err := t.investigate(s, r, "replaying the counterexample")
+	if !session.Reproducible(&o.Result) { // Unlike a seed, the path still shows what led to the violation.
+		r.Seen.Result.Evidence = append(r.Seen.Result.Evidence,
+			"this path passes when replayed in isolation; check for memory that the cores leak or share")
+		r.Confirm, r.Shrink = false, 0
+		o, err = t.investigate(s, r, "replaying the counterexample")
+	}
+	// The replay may be more specific, for example by detecting a bad copy of the core.
+	v.Property, v.Verdict = o.Result.Property, o.Result.Verdict
 
 	var text strings.Builder
-	if session.Reproducible(&o.Result) {
-		// The replay may be more specific, for example by detecting a bad copy of the core.
-		v.Property, v.Verdict = o.Result.Property, o.Result.Verdict
-		err = errors.Join(err, files.write(t, &o), (&runReport{outcome: &o}).printDetails(&text))
-	} else {
-		seen := v.Recording(x.spec).Result
-		seen.Evidence = slices.Insert(seen.Evidence, 0,
-			"this path passes when replayed in isolation; check for memory that the cores leak or share")
-		fmt.Fprintln(&text, timeline.Describe(&seen)+o.Command)
-	}
+	o.Command = c.command(x.Scope)
+	err = errors.Join(err, files.write(t, &o), (&runReport{outcome: &o}).printDetails(&text))
 	x.Counterexample, x.Command = text.String(), o.Command
 	return errors.Join(x.failure(), err)
 }

@@ -92,11 +92,12 @@ func TestFlakyBugInEverySimulation(t *testing.T) {
 		"run 1 --repeat" + small + files, "run 1 --shrink" + small + files, "run 1 --trace" + large,
 		"run passed/draws.replay --html run.html", "run passed/seed.replay --repeat --json",
 		"run fixed/draws.replay --shrink" + files, "run fixed/seed.replay" + files, "run fixed",
-		"sweep --seeds 0..1" + small, "sweep --seeds 0..1 --out fixed" + small, scope + " --out out",
+		"sweep --seeds 0..1" + small, "sweep --seeds 0..1 --out fixed" + small, scope + files,
 	}
 	if long.On() {
 		commands = append(commands,
-			"run 1 --trace --json"+large, "run passed --json", "run fixed/draws.replay --trace --history h.txt", scope,
+			"run 1 --trace --json"+large, "run passed --json", "run fixed/draws.replay --trace --history h.txt",
+			scope+" --json",
 			"sweep --seeds 0..1 --json --out new"+small, "sweep --seeds 0..40"+small) // The last has larger batches.
 	}
 

@@ -83,9 +83,9 @@ func (c *sweepCmd) Run(t *tool) error {
 	if loadErr != nil {
 		return loadErr
 	}
-	watcher.announcer.Findings(r.Unconfirmed) // Until now, they could still turn out to be another failure.
-	if watcher.phase < sweep.Seeding {        // There is nothing to summarize.
-		return errors.Join(r.CheckFailures(), withLimitCommand(outError(err), r))
+	watcher.announcer.Findings(r.Unconfirmed)                      // Until now, they could still turn out to be another failure.
+	if watcher.phase < sweep.Seeding && r.CheckFailures() == nil { // There is nothing to report.
+		return withLimitCommand(outError(err), r)
 	}
 	return c.conclude(t, r, outError(err))
 }
@@ -220,7 +220,7 @@ func (w *sweepWatcher) end() {
 	}
 }
 
-// conclude prints the results of a sweep that got as far as its seeds, and returns every reason why it does not pass.
+// conclude prints the results of a sweep that has begun, and returns every reason why it does not pass.
 // Those include runErr, the error from [sweep.Plan.Run].
 func (c *sweepCmd) conclude(t *tool, r *sweep.Result, runErr error) error {
 	if names := r.NotInjected(); names != nil && r.Seeds > 0 {

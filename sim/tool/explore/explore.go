@@ -136,7 +136,10 @@ func Worse(a, b *Violation) *Violation {
 // Recording returns the counterexample as a run of the scope s, which a simulation can replay. The model checker copies
 // the core at every step, so a bug in the copying code recurs only with [sim.Config.Repeat].
 func (v *Violation) Recording(s sim.Spec) replay.Recording {
-	res := sim.Result{Spec: s, Verdict: v.Verdict, Property: v.Property, Evidence: v.Evidence(), Step: v.Step, At: v.At}
+	res := sim.Result{
+		Spec: s, Verdict: v.Verdict, Property: v.Property, Symptom: v.Symptom(), Evidence: v.Evidence(),
+		Step: v.Step, At: v.At,
+	}
 	path := replay.OfSeed(&res)
 	path.Seeded, path.Draws = false, v.Draws
 	return replay.Recording{Result: res, File: path}

@@ -122,7 +122,7 @@ func (e *searchEnd) crashReport() explore.Report {
 	}
 
 	v := &explore.Violation{
-		Property: res.Property, Notes: res.Evidence, Verdict: res.Verdict, Draws: e.path,
+		Property: res.Property, Site: res.Symptom, Notes: res.Evidence, Verdict: res.Verdict, Draws: e.path,
 	}
 	return explore.Report{States: uint64(e.lastPoll.States), Limit: explore.LimitNone, Violation: v}
 }
