@@ -86,6 +86,10 @@ func crashingStep(core demux.Core, now demux.Time, in *demux.Input) []demux.Effe
 		runtime.Goexit()
 	case "goroutine":
 		go panic("in the background")
+	case "goroutine-once":
+		if !exists("crashed") && os.WriteFile("crashed", nil, 0o666) == nil {
+			go panic("in the background")
+		}
 	case "read":
 		r, w, _ := os.Pipe()
 		defer w.Close()
@@ -119,7 +123,7 @@ func exists(name string) bool {
 	return err == nil
 }
 
-// interruptedFile is created by a scripted program once it has noticed a signal, if $CRASH is set.
+// interruptedFile is created by a scripted program once it has noticed a signal, if $CRASH or $SIGNAL is set.
 const interruptedFile = "interrupted"
 
 // failThenStall panics or exits, late enough for a batch to have many seeds, and again whenever it gets the same input,

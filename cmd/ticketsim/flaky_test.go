@@ -6,8 +6,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -20,8 +23,8 @@ import (
 
 // flakyAdapter returns the core of the program ticketflaky. All processes of a command number their cores in the file
 // "cores". Every simulation of one client begins with a new core, and a throwaway continuation has none of its own.
-// The core with the number $STRIKE panics, and the one with the number $EXIT ends its process. With $SPARE, all cores
-// but that one panic.
+// The core with the number $STRIKE panics, and the one with the number $EXIT ends its process. The one with the
+// number $SIGNAL sends SIGTERM to the command. With $SPARE, all cores but that one panic.
 func flakyAdapter() *adapter.Adapter {
 	a := core.New(func(o demux.Options) (demux.Core, error) {
 		cores, err := os.OpenFile("cores", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
@@ -35,13 +38,25 @@ func flakyAdapter() *adapter.Adapter {
 		switch number, spare := fmt.Sprint(size), os.Getenv("SPARE"); {
 		case number == os.Getenv("EXIT"):
 			os.Exit(7)
+		case number == os.Getenv("SIGNAL"):
+			signalCommand()
 		case number == os.Getenv("STRIKE"), spare != "" && number != spare:
 			panic("flaky")
 		}
 		return demux.New(o)
 	})
-	a.Cost = 64 // for few repetitions
+	a.StepCPU = time.Hour // Waiting for a signal is not a hang.
+	a.Cost = 64           // for few repetitions
 	return a
+}
+
+// signalCommand sends SIGTERM to the parent of this worker process, and waits until it has noticed.
+func signalCommand() {
+	command, _ := os.FindProcess(os.Getppid())
+	_ = command.Signal(syscall.SIGTERM)
+	for !exists(interruptedFile) {
+		time.Sleep(time.Millisecond)
+	}
 }
 
 // flakyFiles are the replay files that the commands find in their directory.
@@ -118,6 +133,31 @@ func TestFlakyBugInEverySimulation(t *testing.T) {
 	}
 }
 
+// An abandoned simulation has no result. It must neither count as a failure, nor hide one from the simulation before.
+func TestSignalInEverySimulation(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("on Windows, a process cannot be sent SIGTERM")
+	}
+	for _, command := range []string{
+		"run 1 --scenario calm --clients 1 --ops 2 --record bug.replay", "run fixed/draws.replay --html run.html",
+		"run fixed", "sweep --seeds 0..1 --out fixed --scenario calm --clients 1 --ops 2",
+	} {
+		t.Run(command, func(t *testing.T) {
+			t.Parallel()
+			eachCore(t, command, "", func(n int) {
+				status, stdout, stderr, dir := runFlaky(t, command, fmt.Sprint("SIGNAL=", n))
+				require.Contains(t, []exit.Status{exit.Terminated, exit.Passed}, status, stderr) // It may be too late.
+				require.NotContains(t, stdout+stderr, "fails with", n)
+				saved, _ := filepath.Glob(filepath.Join(dir, "fixed/*.replay"))
+				require.Len(t, saved, 2, n)
+				if long.On() {
+					requireReport(t, command, fmt.Sprintf("STRIKE=%d SIGNAL=%d", n, n+1))
+				}
+			})
+		})
+	}
+}
+
 // A crash is repeated in order to locate it, and counts even if it does not recur then.
 func TestCrashThatDoesNotRecurIsNoPass(t *testing.T) {
 	for command, want := range map[string]exit.Status{
@@ -126,8 +166,9 @@ func TestCrashThatDoesNotRecurIsNoPass(t *testing.T) {
 		"bench":                         exit.Internal,
 		"explore --scope redirect --calls 1 --fault-budget 0": exit.Violation,
 	} {
-		status, _, stderr, _ := runFlaky(t, command, "EXIT=2")
+		status, stdout, stderr, _ := runFlaky(t, command, "EXIT=2")
 		require.Equal(t, want, status, "%s: %s", command, stderr)
+		require.Regexp(t, `exit\s+status\s+7`, stdout+stderr, command)
 	}
 }
 

@@ -101,7 +101,7 @@ func (c *runCmd) runOne(t *tool) (o outcome, err error) {
 
 	err = errors.Join(err, runFiles{record: c.Record, history: c.History, html: c.HTML}.write(t, &o), c.print(t, s, &o))
 	err = cmp.Or(t.unfinished(err, "the output is incomplete"), context.Cause(t.ctx))
-	if !c.Bisect || o.State.Fails() { // When bisecting, ignore unrelated failures found by fuzzing.
+	if !c.Bisect || o.State.Fails() || !o.Fuzzed { // When bisecting, ignore unrelated failures found by fuzzing.
 		err = errors.Join(o.Err(), err)
 	}
 	return o, err

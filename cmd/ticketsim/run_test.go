@@ -138,3 +138,23 @@ func TestPlainRunSimulatesTwiceAndCompares(t *testing.T) {
 		}
 	}
 }
+
+// A report that cannot show what was first observed says so.
+func TestReportNamesARunThatEndedDifferently(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "a.replay")
+	always := func(int) bool { return true }
+	runWithFaultyRuns(always, "run", "1", "--scenario=calm", "--clients=1", "--ops=4", "--record", file)
+	_, output, _ := runWithFaultyRuns(func(run int) bool { return run == 1 }, "run", file)
+	require.Contains(t, output, "a repetition of this run ended with pass")
+
+	var out strings.Builder
+	tool, runs := testTool(&out, io.Discard), 0
+	tool.core = core.New(func(o demux.Options) (demux.Core, error) {
+		if runs++; runs > 1 {
+			panic("another bug")
+		}
+		return demuxtest.New(wrongToken)(o)
+	})
+	require.Equal(t, exit.Violation, tool.run([]string{"run", "1", "--scenario=calm", "--clients=1", "--ops=4"}))
+	require.Regexp(t, `(?s)^seed 1: violation \(an earlier run failed with match.*violation of panic`, out.String())
+}

@@ -110,8 +110,9 @@ func (r *runReport) writeJSON(w io.Writer) error {
 	run.Build = r.Build.String()
 	run.Command = r.Command
 	if r.Path != "" {
-		run.State, run.Why = string(r.State), r.Why
+		run.State = string(r.State)
 	}
+	run.Why = r.Why
 	for _, other := range r.Others {
 		run.Others = append(run.Others, other.Result.ID())
 	}

@@ -69,7 +69,7 @@ func scripted(newCore func() *adapter.Adapter) func() {
 		a := *newCore()
 		a.ShrinkSteps, _ = strconv.Atoi(cmp.Or(os.Getenv("SHRINK_STEPS"), "5000"))
 		t := newTool(&a)
-		if crashKind != "" {
+		if crashKind != "" || os.Getenv("SIGNAL") != "" {
 			context.AfterFunc(t.ctx, func() { _ = os.WriteFile(interruptedFile, nil, 0o666) })
 		}
 		os.Exit(int(t.run(os.Args[1:])))

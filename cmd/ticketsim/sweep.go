@@ -233,7 +233,7 @@ func (c *sweepCmd) conclude(t *tool, r *sweep.Result, runErr error) error {
 	if r.Verdict == nil && r.Dir != "" {
 		note := "the sweep is unfinished; the same command continues it"
 		if r.Night != "" { // A script may choose another night each time.
-			note += ", if its night is still " + r.Night
+			note += fmt.Sprintf(", if its night is still %q", r.Night)
 		}
 		t.stderr.say(note)
 	}

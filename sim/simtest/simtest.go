@@ -306,8 +306,8 @@ func (o Options) explain(ctx context.Context, t *testing.T, f failure, command s
 	t.Helper()
 	res := f.result
 	described := display.Inert(timeline.Describe(&res))
-	if !session.Reproducible(&res) { // The seed passes when run alone, so replaying it would not help.
-		t.Errorf("%s    of seed %d", described, res.Seed)
+	if !session.Reproducible(&res) { // The seed passes when run alone, so there is nothing to shrink.
+		t.Errorf("seed %d: %s\n%s%s", res.Seed, res.Title(), described, command)
 		return
 	}
 	if ctx.Err() != nil {

@@ -186,7 +186,7 @@ func (j job) runOn(r *worker.Runner) (measurement, error) {
 
 	res, err := r.Run(j.Seed, j.config()) // Run locates the crash, and assigns the blame.
 	if err == nil && !res.Fails() {
-		err = fmt.Errorf("%w, but not during a rerun: %s", worker.ErrProcess, crash.Evidence[0])
+		err = fmt.Errorf("%w, but not during a rerun: %s", worker.ErrProcess, strings.Join(crash.Evidence, "; "))
 	}
 	return measurement{Result: res}, err
 }

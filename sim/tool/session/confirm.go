@@ -68,6 +68,8 @@ func (x *investigation) confirm() error {
 	}
 	if res := &out.Result; !res.Fails() || res.Verdict.Compare(mildest) > 0 {
 		out = worker.Outcome{Recording: *Seen(new(Unrepeatable(first, *res))), Header: out.Header}
+	} else if res.ID() != first.ID() && first.Symptom != symptomDiffers {
+		x.Why = "an earlier run failed with " + first.ID()
 	}
 	x.report(out)
 	return nil

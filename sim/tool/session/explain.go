@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"regexp"
+	"slices"
 
 	"ticketing/sim"
 	"ticketing/sim/property"
@@ -89,6 +90,10 @@ func (x *investigation) addGuestDetails() (err error) {
 func (x *investigation) finish() {
 	if x.Timeline == nil {
 		x.Timeline = timeline.Bare(&x.header, &x.Result)
+	}
+	if lines := &x.Timeline.Run.Explanation; x.repeatedAs != "" {
+		*lines = append(slices.Clip(*lines),
+			"a repetition of this run ended with "+x.repeatedAs+", so it supplied no events; any prints are from it")
 	}
 	t := x.Timeline
 	if t.Run.ShrinkNote = x.shrinkNote; x.Original != nil {

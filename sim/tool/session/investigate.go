@@ -134,6 +134,7 @@ type investigation struct {
 	worst       *sim.Result  // the most severe failure of any simulation so far
 	header      trace.Header // of the reported run
 	whyNoDraws  string       // says why, if the reported run has no draws; empty until a recording is attempted
+	repeatedAs  string       // the ID of a repetition that did not end like the reported run
 	shrinkNote  string       // see timeline.Run.ShrinkNote
 	unexplained error        // a bug in the code that builds timelines
 }
@@ -187,6 +188,7 @@ func (x *investigation) simulate(s worker.Simulation) (worker.Outcome, error) {
 // report makes out the reported run.
 func (x *investigation) report(out worker.Outcome) {
 	x.Recording, x.header, x.Timeline, x.History = out.Recording, out.Header, out.Timeline, out.History
+	x.repeatedAs = ""
 }
 
 // setState sets the State, given the result of the requested run.
@@ -259,6 +261,7 @@ func (x *investigation) again(s worker.Simulation) (sim.Result, error) {
 		}
 		out.File.Comment, out.Timeline = x.File.Comment, cmp.Or(out.Timeline, x.Timeline)
 	case !IsWorse(res, &x.Result):
+		x.repeatedAs = res.ID()
 		return *res, nil
 	case x.State.Fails() || !x.Result.Fails():
 		x.setState(res)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ticketing/sim"
 	"ticketing/sim/adapter"
@@ -197,13 +198,13 @@ func (w *batchRunner) runInWorker(r *worker.Runner, b batch) (sum Sum, crashed b
 
 	if errors.Is(err, host.Interrupted) && len(w.observed.Unconfirmed) == 0 {
 		return Sum{}, false, fmt.Errorf("%w on seeds %v, and the search for the seed was interrupted: %s",
-			session.ErrWorker, b.Seeds, crash.Evidence[0])
+			session.ErrWorker, b.Seeds, strings.Join(crash.Evidence, "; "))
 	}
 	// If every seed passed this time, report the crash as an error. Otherwise assume that a failing seed caused it.
 	// That seed's result may not show the crash, because an earlier failed check takes precedence.
 	if err == nil && sum.Failed() == 0 {
 		return Sum{}, false, fmt.Errorf("%w on seeds %v, but the crash did not recur when the seeds were rerun: %s",
-			session.ErrWorker, b.Seeds, crash.Evidence[0])
+			session.ErrWorker, b.Seeds, strings.Join(crash.Evidence, "; "))
 	}
 	return sum, true, err
 }

@@ -56,14 +56,14 @@ func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, err
 	if end.crash != nil && o.Workers > 1 {
 		// A hang or a failed allocation may just reflect the other searchers' CPU and memory use.
 		if !end.crash.hang && !end.crash.isMemoryRefused() {
-			unlocated = end.crash.violation("with several workers: ")
+			unlocated = end.crash.violation("a search with several workers crashed, but one with a single worker did not")
 		}
 		j.Options.Workers = 1
 		end, err = r.runSearch(j)
 	}
 	if end.crash != nil {
 		if !end.crash.isMemoryRefused() {
-			unlocated = end.crash.violation("in one search, but not in its repetition: ")
+			unlocated = end.crash.violation("a search crashed, but its repetition did not")
 		}
 		j.TraceFrom = end.lastPoll.Count
 		end, err = r.runSearch(j)
@@ -77,10 +77,10 @@ func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, err
 	return report, err
 }
 
-// violation describes a crash whose path is not known. The prefix says when it occurred.
-func (c *crash) violation(prefix string) *explore.Violation {
+// violation describes a crash whose path is not known. Its first note says when it occurred.
+func (c *crash) violation(when string) *explore.Violation {
 	res := c.result(sim.Result{}, blameClient)
-	return &explore.Violation{Property: res.Property, Notes: []string{prefix + c.reason}, Verdict: res.Verdict}
+	return &explore.Violation{Property: res.Property, Notes: append([]string{when}, res.Evidence...), Verdict: res.Verdict}
 }
 
 // A searchEnd describes how an exploreJob ended and how far it got.

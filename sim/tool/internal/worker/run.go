@@ -2,6 +2,7 @@ package worker
 
 import (
 	"fmt"
+	"strings"
 
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -40,13 +41,14 @@ func (r *Runner) simulateInWorker(s Simulation) (Outcome, error) {
 	}
 	if err != nil {
 		// The worker process failed for a reason unrelated to the seed, so the client could not be tested.
-		out.Result, err = untested(unfinished(s.File.Seed, s.Config), err)
-		out.File = replay.OfSeed(&out.Result)
+		res, err := untested(unfinished(s.File.Seed, s.Config), err)
+		if err != nil {
+			return Outcome{}, err
+		}
+		out = Outcome{Result: res, File: replay.OfSeed(&res)}
 	}
-	if err == nil {
-		r.reportFailure(&out.Result)
-	}
-	return out, err
+	r.reportFailure(&out.Result)
+	return out, nil
 }
 
 // locateCrash reruns a crashed job with tracing enabled.
@@ -76,11 +78,11 @@ func (r *Runner) locateCrash(j runJob, first *crash) (Outcome, error) {
 		}
 	}
 
-	switch {
+	switch seen := first.result(unfinished(j.File.Seed, j.Config), blameClient); {
 	case err != nil:
-		r.reportFailure(first.result(unfinished(j.File.Seed, j.Config), blameClient))
+		r.reportFailure(seen)
 	case !out.Result.Fails() || out.Result.Verdict == sim.Unknown:
-		return Outcome{}, fmt.Errorf("%w during this run, but not during a rerun: %s", ErrProcess, first.reason)
+		err = fmt.Errorf("%w during this run, but not during a rerun:\n%s", ErrProcess, strings.Join(seen.Evidence, "\n"))
 	}
 	return out, err
 }

@@ -26,6 +26,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"strings"
 
 	"ticketing/model/trace"
 	"ticketing/sim"
@@ -85,7 +86,7 @@ func untested(res sim.Result, err error) (sim.Result, error) {
 	if err = host.Explain(err); host.Reached(err) {
 		return sim.Result{}, err
 	}
-	SetFailure(&res, sim.InternalError, property.AdapterError, err.Error())
+	SetFailure(&res, sim.InternalError, property.AdapterError, strings.Split(err.Error(), "\n")...)
 	return res, nil
 }
 

@@ -73,6 +73,9 @@ func (t *Timeline) ExplanationText() (text string) {
 func Describe(r *sim.Result) string { return explanation(r, evidenceWithStep(r)) }
 
 func evidenceWithStep(r *sim.Result) []string {
+	if r.Step == 0 { // The step is unknown.
+		return r.Evidence
+	}
 	return append(slices.Clip(r.Evidence), fmt.Sprintf("in step %d, at %s s", r.Step, trace.Seconds(r.At)))
 }
 

@@ -78,7 +78,7 @@ type Run struct {
 	Command   string   `json:"command,omitempty"`     // command line that reproduces the run
 	Shrunk    int64    `json:"shrunk_from,omitempty"` // number of steps before shrinking
 	State     string   `json:"state,omitempty"`       // for a replay file, whether it still fails
-	Why       string   `json:"why,omitempty"`         // for a replay file, the result of its fuzzed runs
+	Why       string   `json:"why,omitempty"`         // what other runs showed, such as fuzzed ones
 	Others    []string `json:"others,omitempty"`      // for a replay file, the IDs of the other failures found
 	Excerpt   *Excerpt `json:"excerpt,omitempty"`     // nil if the timeline covers the whole run
 
