@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"ticketing/model"
 	"ticketing/model/history"
@@ -74,24 +73,22 @@ func (o *outcome) whyText() string {
 }
 
 // bisectError maps err to the exit status that "git bisect run" expects. It tells git to skip the commit if the result
-// is inconclusive, which can happen in three ways:
+// is inconclusive, which can happen in two ways:
 //
-//   - The run fails, but not with the recorded ID.
-//   - Fuzzed runs violate the recorded property, but only with other IDs. That may be the same bug or another.
+//   - A run fails, but not with the recorded ID. That may be the same bug, or another one that hides it.
 //   - The run passes, but the replay file contains only a seed. This proves nothing, because the same seed can produce
 //     a completely different run on another commit.
 func bisectError(r *outcome, err error) error {
-	s, reason := exit.Of(err)
-	violatesSameProperty := func(other replay.Recording) bool { return other.Result.Property == r.loaded.Property }
-	switch {
-	case s == exit.Passed && slices.ContainsFunc(r.Others, violatesSameProperty):
-		return exit.With(exit.Skip, "fuzzed runs violate %s, but none fails with %s", r.loaded.Property, r.loaded.ID())
+	switch s, reason := exit.Of(err); {
 	case s == exit.Passed && r.State == session.NotReproduced && r.loaded.Seeded:
 		return exit.With(exit.Skip, "%s", r.Why)
 	case s == exit.Passed, s == exit.Interrupt, s == exit.Terminated, r.State == session.StillFails:
 		return err
+	case s == exit.Violation && !r.State.Fails():
+		return exit.With(exit.Skip, "%s; if that is an unrelated bug, accept it with --known", reason)
+	default:
+		return exit.With(exit.Skip, "%s", reason)
 	}
-	return exit.With(exit.Skip, "%s", reason)
 }
 
 // runFiles names the files in which to save a run. A name is empty if that file is not wanted.

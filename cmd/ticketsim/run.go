@@ -100,11 +100,7 @@ func (c *runCmd) runOne(t *tool) (o outcome, err error) {
 	}
 
 	err = errors.Join(err, runFiles{record: c.Record, history: c.History, html: c.HTML}.write(t, &o), c.print(t, s, &o))
-	err = cmp.Or(t.unfinished(err, "the output is incomplete"), context.Cause(t.ctx))
-	if !c.Bisect || o.State.Fails() || !o.Fuzzed { // When bisecting, ignore unrelated failures found by fuzzing.
-		err = errors.Join(o.Err(), err)
-	}
-	return o, err
+	return o, errors.Join(o.Err(), cmp.Or(t.unfinished(err, "the output is incomplete"), context.Cause(t.ctx)))
 }
 
 // request returns what the flags ask to find out about a run.
