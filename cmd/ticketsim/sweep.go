@@ -83,7 +83,8 @@ func (c *sweepCmd) Run(t *tool) error {
 	if loadErr != nil {
 		return loadErr
 	}
-	watcher.announcer.Findings(r.Unconfirmed)                      // Until now, they could still turn out to be another failure.
+	watcher.announcer.Findings(r.Unconfirmed) // Until now, they could still turn out to be another failure.
+
 	if watcher.phase < sweep.Seeding && r.CheckFailures() == nil { // There is nothing to report.
 		return withLimitCommand(outError(err), r)
 	}

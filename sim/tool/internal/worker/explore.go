@@ -56,7 +56,7 @@ func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, err
 	if end.crash != nil && o.Workers > 1 {
 		// A hang or a failed allocation may just reflect the other searchers' CPU and memory use.
 		if !end.crash.hang && !end.crash.isMemoryRefused() {
-			unlocated = end.crash.violation("a search with several workers crashed, but one with a single worker did not")
+			unlocated = end.crash.violation("a parallel search crashed, but a sequential one did not")
 		}
 		j.Options.Workers = 1
 		end, err = r.runSearch(j)
@@ -80,7 +80,8 @@ func (r *Runner) Explore(scope sim.Spec, o explore.Options) (explore.Report, err
 // violation describes a crash whose path is not known. Its first note says when it occurred.
 func (c *crash) violation(when string) *explore.Violation {
 	res := c.result(sim.Result{}, blameClient)
-	return &explore.Violation{Property: res.Property, Notes: append([]string{when}, res.Evidence...), Verdict: res.Verdict}
+	notes := append([]string{when}, res.Evidence...)
+	return &explore.Violation{Property: res.Property, Notes: notes, Verdict: res.Verdict}
 }
 
 // A searchEnd describes how an exploreJob ended and how far it got.

@@ -82,7 +82,8 @@ func (r *Runner) locateCrash(j runJob, first *crash) (Outcome, error) {
 	case err != nil:
 		r.reportFailure(seen)
 	case !out.Result.Fails() || out.Result.Verdict == sim.Unknown:
-		err = fmt.Errorf("%w during this run, but not during a rerun:\n%s", ErrProcess, strings.Join(seen.Evidence, "\n"))
+		evidence := strings.Join(seen.Evidence, "\n")
+		err = fmt.Errorf("%w during this run, but not during a rerun:\n%s", ErrProcess, evidence)
 	}
 	return out, err
 }
