@@ -130,7 +130,7 @@ func (f runFiles) writeHistory(h *model.History) error {
 	case f.history == "":
 		return nil
 	case h == nil:
-		return errors.New("--history: not written, because no repetition of the run ended like it")
+		return errors.New("--history: not written, because the run's events could not be collected")
 	}
 	if err := output.Write(f.history, func(w io.Writer) error { return history.WriteText(w, h) }); err != nil {
 		return fmt.Errorf("--history: %w", err)
