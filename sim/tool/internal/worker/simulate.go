@@ -93,7 +93,7 @@ type collector struct {
 func (s *Simulation) newCollector() *collector {
 	c := &collector{Simulation: s, config: s.Config}
 	c.config.Event = s.Event
-	if s.Branch == 0 { // A branch is one of many short runs, and its header would cost a third as much again.
+	if s.Branch == 0 { // Fuzzing runs a thousand short branches, and sending their headers would slow it down.
 		c.config.Start = func(h *trace.Header) { c.header = *h }
 	}
 	if s.Timeline {
