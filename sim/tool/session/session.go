@@ -152,8 +152,8 @@ func (s *Session) budget(steps int) int64 { return int64(steps / max(1, s.runner
 // Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid or the run reaches a
 // host.Limit. Panics, crashes and untestable clients are reported as failing results.
 //
-// It ignores c.Failed. If the adapter comes from [Isolate], the simulation runs in a worker process, so c must have no
-// source and no other callback. Use [Session.Investigate] to get such a run's draws or events.
+// If the adapter comes from [Isolate], the simulation runs in a worker process. c.Failed is then not called, and c must
+// have no source and no other callback. Use [Session.Investigate] to get such a run's draws or events.
 func (s *Session) Run(seed uint64, c sim.Config) (sim.Result, error) {
 	c.Known = s.Known
 	return s.runner.Run(seed, c)

@@ -314,3 +314,10 @@ func TestPanicInAReportKeepsTheViolation(t *testing.T) {
 	require.Equal(t, file.Draws, run.File.Draws)
 	require.Contains(t, run.Timeline.RunText(), "violation of "+file.Property)
 }
+
+func TestRunInThisProcessCallsFailed(t *testing.T) {
+	s, calls := session.New(buggy), 0
+	_, err := s.Run(failing(t, s).Seed, sim.Config{Spec: contended, Failed: func(*sim.Result) { calls++ }})
+	require.NoError(t, err)
+	require.Positive(t, calls)
+}

@@ -106,7 +106,7 @@ func (r *Runner) TakeProbes() (map[string]uint64, summary.Examples) { return r.l
 // Run runs one simulation. Unlike [sim.Runner.Run], it returns an error only if c is invalid or the run reaches a
 // [host.Limit]. Panics, crashes and untestable clients are reported as failing results.
 //
-// c.Failed is replaced by r.Failed. If r uses a worker process, c must have no source and no other callback.
+// If r uses a worker process, c.Failed is not called, and c must have no source and no other callback.
 func (r *Runner) Run(seed uint64, c sim.Config) (_ sim.Result, err error) {
 	if c.Spec, err = r.Spec(c.Spec); err != nil {
 		return sim.Result{}, err
@@ -152,7 +152,13 @@ func (r *Runner) runHere(seed uint64, c sim.Config) (res sim.Result, err error) 
 	if r.onRun != nil {
 		r.onRun(c.Ops)
 	}
-	r.local.Watch, c.Failed = r.watch, r.reportFailure
+	callerFailed := c.Failed
+	c.Failed = func(res *sim.Result) {
+		if r.reportFailure(res); callerFailed != nil {
+			callerFailed(res)
+		}
+	}
+	r.local.Watch = r.watch
 	r.local.OnStep = func(step int64, at trace.Time) {
 		if ctx := r.Adapter.Interrupt; ctx != nil && ctx.Err() != nil {
 			panic(host.Interrupted) // The function deferred above recovers this panic and returns it as an error.
