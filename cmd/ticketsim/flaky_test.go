@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,11 +20,12 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/tool/exit"
+	"ticketing/sim/tool/replay"
 )
 
 // flakyAdapter returns the core of the program ticketflaky. All processes of a command number their cores in the file
 // "cores". Every simulation of one client begins with a new core, and a throwaway continuation has none of its own.
-// The core with the number $STRIKE panics, and the one with the number $EXIT ends its process. The one with the
+// The core with the number $STRIKE panics, and those that $EXIT lists end their process. The one with the
 // number $SIGNAL sends SIGTERM to the command. With $SPARE, all cores but that one panic.
 func flakyAdapter() *adapter.Adapter {
 	a := core.New(func(o demux.Options) (demux.Core, error) {
@@ -36,7 +38,7 @@ func flakyAdapter() *adapter.Adapter {
 		size, _ := cores.Seek(0, io.SeekCurrent)
 
 		switch number, spare := fmt.Sprint(size), os.Getenv("SPARE"); {
-		case number == os.Getenv("EXIT"):
+		case slices.Contains(strings.Split(os.Getenv("EXIT"), ","), number):
 			os.Exit(7)
 		case number == os.Getenv("SIGNAL"):
 			signalCommand()
@@ -156,6 +158,16 @@ func TestSignalInEverySimulation(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The second core is that of the run that locates the crash, and the third is that of the run for the report.
+func TestCrashKeepsItsDrawsIfALaterRunPasses(t *testing.T) {
+	status, stdout, _, dir := runFlaky(t, "run 1 --scenario calm --clients 1 --ops 2 --record bug.replay", "EXIT=1,2")
+	require.Equal(t, exit.Violation, status)
+	require.Contains(t, stdout, "a repetition of this run ended with pass")
+	file, err := replay.Load(filepath.Join(dir, "bug.replay"))
+	require.NoError(t, err)
+	require.NotEmpty(t, file.Draws)
 }
 
 // A crash is repeated in order to locate it, and counts even if it does not recur then.

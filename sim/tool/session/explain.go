@@ -37,6 +37,7 @@ func (x *investigation) explain() error {
 	case r.Print != nil && s.Print == nil && s.Event == nil && x.session.runner.HidesRuns():
 		return x.explain()
 	case !isSeed || first.SameRun(&second):
+	case first.Crashed() && first.Driver == "": // The crash needs no confirmation (see confirm), and keeps its draws.
 	case first.Property != property.AdapterError && !property.NeedsRepeat(first.Property):
 		differing := Compare(first, second)
 		x.setState(&differing)
