@@ -158,7 +158,7 @@ func TestPileUpHoldsBackAcquires(t *testing.T) {
 func inWorld(t *testing.T, delay time.Duration, test func(t *testing.T, w *world, c *client.Client)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(clienttest.Options{}, delay)
-		defer w.stop()
+		defer w.Close()
 		c := w.connect(0)
 		defer closeAnyway(t, c)
 		test(t, w, c)

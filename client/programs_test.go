@@ -272,7 +272,7 @@ func (p *program) deploy(leaving, staying *process) {
 }
 
 func (p *program) run() {
-	defer p.stop()
+	defer p.Close()
 	var all sync.WaitGroup
 	at := func(instant time.Duration, f func()) {
 		if instant < never {

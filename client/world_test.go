@@ -52,12 +52,6 @@ func (w *world) now() time.Duration { return time.Since(w.created) }
 
 func (w *world) sleepUntil(at time.Duration) { time.Sleep(at - w.now()) }
 
-// stop closes the service, and lets the last messages arrive so that no goroutine outlives the bubble.
-func (w *world) stop() {
-	w.Close()
-	time.Sleep(time.Second)
-}
-
 func (w *world) observe(e *server.Event, key string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -84,18 +78,15 @@ func (w *world) connect(id int) *client.Client {
 			return route(ctx, w.Server)
 		}
 
-		far, err := w.Network.Dial(ctx, addr)
+		conn, err := w.Network.DialLink(ctx, addr, w.delay)
 		if err != nil {
 			return nil, err
 		}
-		near, middle := net.Pipe()
-		l := &link{Conn: near, world: w, client: id, middle: middle, opened: w.now(), closed: never, cut: never}
+		l := &link{Link: conn, world: w, client: id, opened: w.now(), closed: never, cut: never}
 		l.parse = wire.ParseDigest
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.links = append(w.links, l)
-		go l.relay(far, middle)
-		go l.relay(middle, far)
 		return l, nil
 	}})
 	if err != nil {
@@ -119,10 +110,11 @@ func (w *world) cut() (reset func()) {
 	links := slices.Clone(w.links)
 	for _, l := range links {
 		l.cut = min(l.cut, w.now())
+		l.Hold(true, true)
 	}
 	return func() {
 		for _, l := range links {
-			l.middle.Close()
+			l.Reset()
 		}
 	}
 }
@@ -146,12 +138,11 @@ func unreachable(repaired <-chan struct{}) host {
 	}
 }
 
-// A link is the client's end of a connection.
+// A link is the client's end of a connection. It records the acquires that the client writes.
 type link struct {
-	net.Conn
+	*clienttest.Link
 	world  *world
 	client int
-	middle net.Conn
 	parse  wire.Parser // for the next frame that the client writes
 
 	opened, closed, cut time.Duration
@@ -171,39 +162,12 @@ func (l *link) Write(data []byte) (int, error) {
 		}
 	}
 	w.mu.Unlock()
-	return l.Conn.Write(data)
+	return l.Link.Write(data)
 }
 
 func (l *link) Close() error {
 	l.world.mu.Lock()
 	l.closed = min(l.closed, l.world.now())
 	l.world.mu.Unlock()
-	return l.Conn.Close()
-}
-
-// relay delivers the data and the end of src to dst, each after the world's delay.
-func (l *link) relay(dst, src net.Conn) {
-	w := l.world
-	previous := make(chan struct{})
-	close(previous)
-	for buf := make([]byte, 4096); ; {
-		n, err := src.Read(buf)
-		data, turn, done := slices.Clone(buf[:n]), previous, make(chan struct{})
-		previous = done
-		time.AfterFunc(w.delay, func() {
-			defer close(done)
-			<-turn
-			w.mu.Lock()
-			isCut := l.cut != never
-			w.mu.Unlock()
-			if err != nil {
-				dst.Close()
-			} else if !isCut {
-				dst.Write(data)
-			}
-		})
-		if err != nil {
-			return
-		}
-	}
+	return l.Link.Close()
 }

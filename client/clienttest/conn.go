@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"ticketing/sim/engine/server"
 )
 
 // A nodeConn is the server side of a connection. One goroutine executes requests, and another writes replies.
@@ -52,10 +54,7 @@ func (s *Server) open(node int16, conn net.Conn) {
 	s.lock()
 	defer s.unlock()
 
-	slot := int32(slices.Index(s.conns[:], nil))
-	if slot < 0 {
-		slot = s.evict()
-	}
+	slot := s.freeSlot()
 	if slot < 0 || s.closed {
 		s.refused(conn, "too many connections")
 		conn.Close()
@@ -74,6 +73,19 @@ func (s *Server) open(node int16, conn net.Conn) {
 	s.state.Open(slot)
 	s.running.Go(func() { s.read(c, node, slot) })
 	s.running.Go(func() { s.write(c, slot) })
+}
+
+// freeSlot returns a slot for a new session, or -1 if there is none. Slots are added on demand, because most servers
+// live for one short test.
+func (s *Server) freeSlot() int32 {
+	if slot := slices.Index(s.conns, nil); slot >= 0 {
+		return int32(slot)
+	}
+	if len(s.conns) == connsMax {
+		return s.evict()
+	}
+	s.conns, s.state.Sessions = append(s.conns, nil), append(s.state.Sessions, server.Session{})
+	return int32(len(s.conns) - 1)
 }
 
 // evict disconnects the oldest unauthenticated peer and returns its slot, or -1 if there is none. This keeps peers that
@@ -111,6 +123,9 @@ func (s *Server) refused(conn net.Conn, why string) {
 	}
 }
 
+// readBuffers recycles read buffers, because a client without a leader opens many short connections.
+var readBuffers = sync.Pool{New: func() any { return new([8 << 10]byte) }}
+
 // read sends the challenge, and then executes incoming requests until the session ends.
 func (s *Server) read(c *nodeConn, node int16, slot int32) {
 	s.lock()
@@ -119,10 +134,11 @@ func (s *Server) read(c *nodeConn, node int16, slot int32) {
 		s.state.Challenge(slot, newNonce())
 	}
 
-	buf := make([]byte, 8<<10)
+	buf := readBuffers.Get().(*[8 << 10]byte)
+	defer readBuffers.Put(buf)
 	for s.await(c, node, c.stage()) {
 		s.unlock()
-		n, err := c.net.Read(buf)
+		n, err := c.net.Read(buf[:])
 		s.lock()
 		if s.await(c, node, c.stage()) {
 			s.state.Receive(slot, buf[:n])

@@ -13,7 +13,7 @@ import (
 // each read or write by a client. The zero value injects nothing.
 //
 // Seed does not make a test repeatable, because the order of reads and writes depends on how goroutines are scheduled.
-// For that, use the simulator.
+// For faults that a seed reproduces, use package sim/apptest.
 type Faults struct {
 	Seed       uint64        // seeds the random choice of faults
 	DelayMax   time.Duration // maximum extra latency of a read or write
@@ -114,8 +114,11 @@ func (c *conn) setDeadline(set func(time.Time) error, t time.Time) error {
 
 // reset aborts the connection, discarding any bytes in flight.
 func (c *conn) reset() error {
-	if tcp, ok := c.Conn.(*net.TCPConn); ok {
-		tcp.SetLinger(0)
+	switch raw := c.Conn.(type) {
+	case *net.TCPConn:
+		raw.SetLinger(0)
+	case *linkEnd:
+		raw.reset()
 	}
 	c.drop()
 	return syscall.ECONNRESET

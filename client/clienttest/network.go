@@ -45,12 +45,16 @@ func (n *Network) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	return n.track(raw), nil
+}
 
+// track subjects a new connection to the network's faults.
+func (n *Network) track(raw net.Conn) *conn {
 	c := &conn{Conn: raw, network: n, closed: make(chan struct{})}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.conns[c] = struct{}{}
-	return c, nil
+	return c
 }
 
 // Reset aborts all open connections, discarding any bytes in flight.
@@ -102,37 +106,43 @@ func (n *Network) currentFaults() Faults {
 func (n *Network) Listen(addr string) net.Listener {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	l := &listener{
-		addr:   net.UnixAddr{Name: addr, Net: "memory"},
-		conns:  make(chan net.Conn),
-		closed: make(chan struct{}),
-	}
+	l := &listener{addr: memoryAddr(addr), conns: make(chan net.Conn), closed: make(chan struct{})}
 	n.listeners[addr] = l
 	return l
 }
 
+func memoryAddr(addr string) net.Addr { return &net.UnixAddr{Name: addr, Net: "memory"} }
+
 func (n *Network) dialMemory(ctx context.Context, addr string) (net.Conn, error) {
+	near, far := net.Pipe()
+	if err := n.offer(ctx, addr, far); err != nil {
+		return nil, err
+	}
+	return near, nil
+}
+
+// offer waits until the in-memory listener for addr accepts far.
+func (n *Network) offer(ctx context.Context, addr string, far net.Conn) error {
 	n.mu.Lock()
 	l := n.listeners[addr]
 	n.mu.Unlock()
 	if l == nil {
-		return nil, syscall.ECONNREFUSED
+		return syscall.ECONNREFUSED
 	}
 
-	near, far := net.Pipe()
 	select {
 	case l.conns <- far:
-		return near, nil
+		return nil
 	case <-l.closed:
-		return nil, syscall.ECONNREFUSED
+		return syscall.ECONNREFUSED
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return ctx.Err()
 	}
 }
 
 // A listener accepts in-memory connections.
 type listener struct {
-	addr   net.UnixAddr
+	addr   net.Addr
 	conns  chan net.Conn
 	once   sync.Once
 	closed chan struct{}
@@ -152,4 +162,4 @@ func (l *listener) Close() error {
 	return nil
 }
 
-func (l *listener) Addr() net.Addr { return &l.addr }
+func (l *listener) Addr() net.Addr { return l.addr }

@@ -80,10 +80,10 @@ type Server struct {
 
 	mu      sync.Mutex
 	state   server.Server
-	now     clock.Time          // time since start, sampled by lock
-	timerAt clock.Time          // when timer fires; never later than the next expiry
-	conns   [connsMax]*nodeConn // indexed by session slot
-	stalls  []Stall             // indexed by node
+	now     clock.Time  // time since start, sampled by lock
+	timerAt clock.Time  // when timer fires; never later than the next expiry
+	conns   []*nodeConn // indexed by session slot
+	stalls  []Stall     // indexed by node
 	full    bool
 	closed  bool
 	status  Status
@@ -141,7 +141,6 @@ func New(o Options) *Server {
 		Secret:        o.Secret,
 		Wire04:        o.Wire04,
 		Fingerprint:   o.Fingerprint,
-		Conns:         connsMax,
 		ProposalsMax:  1,
 		QueueMax:      queueMax,
 		WaitersMax:    queueMax,
