@@ -1,12 +1,14 @@
 package clienttest
 
 import (
+	"time"
+
 	"ticketing/client"
 	"ticketing/client/demux"
 	"ticketing/client/internal/testhook"
 )
 
-// Hooks instrument a client's I/O loop, for tests of the client itself. Any field may be nil.
+// Hooks instrument a client, to test it or to make it repeatable. Any field may be nil.
 type Hooks struct {
 	// Tune is called before the core is created. It may change any core option, including ones that client.Options does
 	// not expose.
@@ -15,6 +17,8 @@ type Hooks struct {
 	Step func(core *demux.Machine, now demux.Time, in *demux.Input, effects []demux.Effect)
 	// Pause is called at each preemption point. It may sleep to let other goroutines run.
 	Pause func()
+	// Jitter replaces the random part of a pause in [client.Retry]. It returns a duration from 0 to limit.
+	Jitter func(key string, limit time.Duration) time.Duration
 }
 
 // Set installs the hooks in every client that is later created from o.

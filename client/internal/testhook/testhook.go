@@ -1,13 +1,18 @@
 // Package testhook lets package clienttest instrument a client without adding to the API of package client.
 package testhook
 
-import "ticketing/client/demux"
+import (
+	"time"
 
-// Hooks instrument the I/O loop. See clienttest.Hooks for the meaning of the fields.
+	"ticketing/client/demux"
+)
+
+// Hooks instrument a client. See clienttest.Hooks for the meaning of the fields.
 type Hooks struct {
-	Tune  func(core *demux.Options)
-	Step  func(core *demux.Machine, now demux.Time, in *demux.Input, effects []demux.Effect)
-	Pause func()
+	Tune   func(core *demux.Options)
+	Step   func(core *demux.Machine, now demux.Time, in *demux.Input, effects []demux.Effect)
+	Pause  func()
+	Jitter func(key string, limit time.Duration) time.Duration
 }
 
 // Set stores h in options, which must be a *client.Options. Naming that type here would create an import cycle. Package
