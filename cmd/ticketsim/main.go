@@ -36,6 +36,7 @@ import (
 	"ticketing/sim"
 	"ticketing/sim/adapter"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/exit"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
@@ -130,7 +131,7 @@ func invocation() string {
 	if info, ok := debug.ReadBuildInfo(); ok && builtByGoRun.MatchString(filepath.ToSlash(os.Args[0])) {
 		return "go run " + info.Path
 	}
-	return report.ShellCommand("", os.Args[0])
+	return display.ShellCommand("", os.Args[0])
 }
 
 // run executes a command line and returns its exit status. It prints the reason for a nonzero status to stderr.

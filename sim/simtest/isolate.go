@@ -1,13 +1,10 @@
 package simtest
 
 import (
-	"flag"
-	"fmt"
-	"regexp"
-	"strings"
 	"testing"
 
 	"ticketing/sim/adapter"
+	"ticketing/sim/tool/gotest"
 	"ticketing/sim/tool/session"
 )
 
@@ -15,20 +12,5 @@ import (
 // only the current test. When called inside a worker, isolate never returns. Under a debugger, no workers are started
 // and the client runs in the current process.
 func isolate(t *testing.T, a *adapter.Adapter) *adapter.Adapter {
-	return session.Debuggable(session.Isolate(a, append(testFlags(), "-test.run="+pattern(t.Name()))...))
-}
-
-// testFlags returns the command-line flags that could affect the options a test passes to Run.
-func testFlags() (args []string) {
-	flag.Visit(func(f *flag.Flag) {
-		if f.Name == "test.short" || !strings.HasPrefix(f.Name, "test.") {
-			args = append(args, fmt.Sprintf("-%s=%v", f.Name, f.Value))
-		}
-	})
-	return args
-}
-
-// pattern returns the value of the -run flag that selects only the named test.
-func pattern(name string) string {
-	return "^" + strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^") + "$"
+	return session.Debuggable(session.Isolate(a, append(gotest.Flags(), "-test.run="+gotest.Pattern(t.Name()))...))
 }

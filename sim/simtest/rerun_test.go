@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
+	"ticketing/sim/tool/gotest"
 	"ticketing/sim/tool/sweep"
 )
 
@@ -43,7 +43,7 @@ func TestCommandDoesNotDependOnFirst(t *testing.T) {
 				return
 			}
 
-			stdout, stderr := runChild(t, "1000", "-test.run="+pattern(t.Name()))
+			stdout, stderr := runChild(t, "1000", "-test.run="+gotest.Pattern(t.Name()))
 			for _, log := range []string{stdout, stderr} {
 				match := regexp.MustCompile(`go test .* -run '(.*(seed=\d+).*)'`).FindStringSubmatch(log)
 				require.NotNil(t, match, log)
@@ -55,19 +55,14 @@ func TestCommandDoesNotDependOnFirst(t *testing.T) {
 }
 
 func TestParseRerun(t *testing.T) {
-	for runFlag, want := range map[string]string{
-		"TestA/sweep/seed=7":                       "seed=7",
-		`^TestA$/^sweep$/^seed=7,reject=a:b\.c:d$`: "seed=7,reject=a:b.c:d",
-		"":                         "",
-		"TestA/seed=7":             "",
-		"TestA/sweep/seed=7.*":     "",
-		"TestA|TestB/sweep/seed=7": "",
-		"TestA/sweep/seed=999999999999999999999999": "",
-	} {
-		r, ok := parseRerun(runFlag, "TestA/sweep")
-		if assert.Equal(t, want != "", ok, runFlag) && ok {
-			assert.Equal(t, want, r.String())
-		}
+	for _, name := range []string{"seed=7", "seed=7,reject=a:b.c:d"} {
+		r, ok := parseRerun(name)
+		require.True(t, ok, name)
+		require.Equal(t, name, r.String())
+	}
+	for _, name := range []string{"", "seed=7.*", "seed=999999999999999999999999"} {
+		_, ok := parseRerun(name)
+		require.False(t, ok, name)
 	}
 }
 
@@ -79,7 +74,7 @@ func TestFilteredSubtestStillFails(t *testing.T) {
 // The deadline arrives with the first finding.
 func TestDeadlineKeepsFindings(t *testing.T) {
 	if os.Getenv(childEnv) == "" {
-		stdout, _ := runChild(t, "1", "-test.run="+pattern(t.Name()))
+		stdout, _ := runChild(t, "1", "-test.run="+gotest.Pattern(t.Name()))
 		require.Regexp(t, `stopped after \d+ of 1000000 seeds`, stdout)
 		require.Regexp(t, `(?s)violation of .* not shrunk because the test's deadline is near\n +go test `, stdout)
 		return
@@ -107,7 +102,7 @@ func TestSweepStopsBeforeDeadline(t *testing.T) {
 	}
 	// A slow machine needs a longer timeout, because the reserve is a fraction of it.
 	for _, timeout := range []string{"500ms", "5s", "1m"} {
-		stdout, _ := runChild(t, "1", "-test.run="+pattern(t.Name()), "-test.timeout="+timeout)
+		stdout, _ := runChild(t, "1", "-test.run="+gotest.Pattern(t.Name()), "-test.timeout="+timeout)
 		if strings.Contains(stdout, "stopped after ") && strings.Count(stdout, "ran no seeds") == 2 {
 			return
 		}

@@ -36,6 +36,7 @@ import (
 	"ticketing/sim/adapter/wasm"
 	"ticketing/sim/spec"
 	"ticketing/sim/tool/display"
+	"ticketing/sim/tool/gotest"
 	"ticketing/sim/tool/output"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/report/timeline"
@@ -170,7 +171,7 @@ type failure struct {
 // findFailures sweeps until ctx is done, or runs the one seed that go test -run selects. It fails t on any error.
 func (o Options) findFailures(ctx context.Context, t *testing.T) []failure {
 	defer declareInputs(t.Context(), o.Adapter, o.began)
-	if r, ok := parseRerun(flag.Lookup("test.run").Value.String(), t.Name()); ok {
+	if r, ok := parseRerun(gotest.Selected(t.Name())); ok {
 		return o.runSelected(t, r)
 	}
 

@@ -1,5 +1,5 @@
-// Package display prepares text for a terminal or a CI log: it formats counts, wraps lines, and disarms control
-// sequences.
+// Package display prepares text for a terminal or a CI log: it formats counts, wraps lines, quotes commands, and
+// disarms control sequences.
 package display
 
 import (

@@ -10,32 +10,17 @@ import (
 	"ticketing/sim/internal/scenario"
 	"ticketing/sim/property"
 	"ticketing/sim/spec"
+	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/session"
 	"ticketing/sim/tool/sweep"
 )
-
-// shellSafe lists the characters that need no quoting.
-const shellSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-,=:"
 
 // Program is the prefix that generated command lines use to invoke ticketsim. The default works from the module root.
 // It must not be changed after first use.
 var Program = "go run ./cmd/ticketsim"
 
 // Command returns a POSIX shell command that runs ticketsim with args.
-func Command(args ...string) string { return ShellCommand(Program, args...) }
-
-// ShellCommand appends args to line, quoting them as needed for a POSIX shell. If line is empty, args[0] is the
-// program.
-func ShellCommand(line string, args ...string) string {
-	for _, a := range args {
-		mayAssign := line == "" && strings.Contains(a, "=")
-		if a == "" || mayAssign || strings.Trim(a, shellSafe) != "" {
-			a = "'" + strings.ReplaceAll(a, "'", `'\''`) + "'"
-		}
-		line += " " + a
-	}
-	return strings.TrimPrefix(line, " ")
-}
+func Command(args ...string) string { return display.ShellCommand(Program, args...) }
 
 // SeedCommand returns the command that runs a seed, with any extra flags appended. It reproduces a result only with the
 // code that produced it.
