@@ -16,6 +16,7 @@
 //	(this package)              a single run
 //	tool                        many runs: sweeps, the model checker, replay files, reports
 //	simtest, example, drivers   starting points for testing your own client
+//	apptest                     seeded faults for a program that uses our client
 package sim
 
 import (

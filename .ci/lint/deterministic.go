@@ -17,7 +17,7 @@ const (
 
 	// These parts of the simulator are exempt. They schedule simulations, store and render results, or host or run
 	// clients.
-	nondeterministic patterns = "sim/tool/... sim/simtest/... sim/example/... sim/internal/full " +
+	nondeterministic patterns = "sim/tool/... sim/simtest/... sim/apptest sim/example/... sim/internal/full " +
 		"sim/adapter/host sim/adapter/wasm/... sim/adapter/process/... sim/adapter/internal/cache"
 
 	// This part of sim/tool is not exempt, because a seed must shrink to the same run everywhere.

@@ -64,7 +64,7 @@ var layers = []patterns{
 	"sim/internal/...",
 	"sim",
 	"sim/tool/...",
-	"sim/simtest/...",
+	"sim/simtest/... sim/apptest",
 	"sim/example/...",
 	"sim/drivers/...",
 	"cmd/...",

@@ -24,7 +24,7 @@ jobs:
       matrix:
         steps: # every .ci/selftest step except jobs and report
           - long guides module night pages scenarios
-          - example policy oracle fingerprints fuzz platforms debugger
+          - example policy applications oracle fingerprints fuzz platforms debugger
           - renumbered
           - mutants
           - mutants_alone mutants_explore mutants_generic

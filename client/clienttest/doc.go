@@ -11,7 +11,9 @@
 //
 // A test can change or remove the leader with [Server.SetLeader], simulate overload with [Server.SetFull], and make a
 // node hang with [Server.SetStall]. The server's [Network] can reset connections, hold back replies, fail writes, and
-// inject random faults.
+// inject random faults. [Network.DialLink] opens a connection with latency.
+//
+// To test a whole program under seeded faults, use package sim/apptest, which builds on this package.
 //
 // To script a node by hand, skip the Server and accept connections from [Network.Listen].
 package clienttest

@@ -1,0 +1,203 @@
+package apptest
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ticketing/client"
+	"ticketing/sim/simtest/long"
+)
+
+var seedsFlag = flag.Uint64("seeds", 0, "number of seeds for each app, instead of each test's default")
+
+func seeds(few, many uint64) uint64 { return cmp.Or(*seedsFlag, long.N(few, many)) }
+
+// eachApp calls test with every app, with or without its bug.
+func eachApp(t *testing.T, isBuggy bool, test func(t *testing.T, s subject)) {
+	for _, a := range apps {
+		t.Run(a.name, func(t *testing.T) {
+			t.Parallel()
+			test(t, subject{t: t, options: a.options, program: a.app.with(isBuggy)})
+		})
+	}
+}
+
+func (s subject) runPlan() result { return s.run(plan(s.seed, s.options.NoPauses)) }
+
+func TestCorrectAppsPass(t *testing.T) {
+	eachApp(t, false, func(t *testing.T, s subject) {
+		s.options.Seeds = seeds(30, 150)
+		Run(t, s.options, s.program)
+	})
+}
+
+// A share of a few seeds would depend on luck, so only many seeds are held to the rate.
+func TestBugsAreFoundAndShrunk(t *testing.T) {
+	eachApp(t, true, func(t *testing.T, s subject) {
+		var found, faults uint64
+		for ; s.seed < cmp.Or(*seedsFlag, seedsDefault) && (*seedsFlag > 0 || found < long.N[uint64](1, 5)); s.seed++ {
+			if r := s.runPlan(); r.failure != "" {
+				shrunk := s.shrink(r)
+				require.NotEmpty(t, shrunk.injected, "the bug needs a fault")
+				require.LessOrEqual(t, len(shrunk.injected), len(r.injected))
+				found, faults = found+1, faults+uint64(len(shrunk.injected))
+			}
+		}
+		t.Logf("%d of %d seeds failed, and shrank to %d faults in all", found, s.seed, faults)
+		require.Positive(t, found)
+		if found >= 5 {
+			require.LessOrEqual(t, faults, 2*found)
+		}
+		if s.seed >= 1000 {
+			require.GreaterOrEqual(t, found, s.seed/10)
+		}
+	})
+}
+
+// history returns r's events, without their order within an instant.
+func history(r result) (lines []string) {
+	for _, e := range r.timeline.events {
+		lines = append(lines, fmt.Sprint(int64(e.at), " ", e.text))
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// Run this test with -cpu 1,4 and with -race too. The scheduler can make any seed differ, so few seeds prove little.
+func TestSeedsRepeat(t *testing.T) {
+	eachApp(t, true, func(t *testing.T, s subject) {
+		var otherVerdicts, otherHistories uint64
+		for s.seed = range seeds(4, 10) {
+			first, sameVerdict, sameHistory := s.runPlan(), true, true
+			for range 9 {
+				r := s.runPlan()
+				sameVerdict = sameVerdict && (r.failure == "") == (first.failure == "")
+				sameHistory = sameHistory && slices.Equal(history(r), history(first))
+			}
+			if !sameVerdict {
+				otherVerdicts++
+			}
+			if !sameHistory {
+				otherHistories++
+			}
+		}
+		n := seeds(4, 10)
+		t.Logf("of %d seeds, %d changed their verdict, and %d their history", n, otherVerdicts, otherHistories)
+		require.LessOrEqual(t, otherVerdicts, max(1, n/100))
+		require.LessOrEqual(t, otherHistories, max(1, n/20))
+	})
+}
+
+// only returns the faults of a seed's plan, all turned into one kind.
+func only(k kind, seed uint64) []fault {
+	faults := plan(seed, false)
+	for i := range faults {
+		faults[i].kind = k
+	}
+	return faults
+}
+
+func TestEachFaultAloneRevealsABug(t *testing.T) {
+	victims := [len(kinds)]app{
+		overtake:     ledger{rounds: 8, lease: 2 * sec}.run,
+		pause:        payment,
+		crash:        migration,
+		lostReply:    daemon(client.ErrIndeterminate),
+		slowReply:    leader(trustsDeadline),
+		partition:    daemon(client.ErrNotSent),
+		leaderChange: daemon(client.ErrIndeterminate),
+		outage:       daemon(client.ErrNotSent),
+		overload:     daemon(client.ErrBusy),
+	}
+	for k, victim := range victims {
+		t.Run(kinds[k].name, func(t *testing.T) {
+			t.Parallel()
+			for seed := range uint64(2000) {
+				s, faults := subject{t: t, seed: seed, program: victim.with(true)}, only(kind(k), seed)
+				if s.run(faults).failure != "" {
+					require.Empty(t, s.run(nil).failure, "without faults")
+					s.program = victim.with(false)
+					require.Empty(t, s.run(faults).failure, "without the bug")
+					return
+				}
+			}
+			t.Fatal("no seed failed")
+		})
+	}
+}
+
+// Tokens increase, a key has one holder, and no lease ends early.
+func TestServiceKeepsItsAssumptions(t *testing.T) {
+	expiries := 0
+	for seed := range seeds(30, 200) {
+		granted, highest := map[string]time.Duration{}, 0
+		for _, e := range (subject{t: t, seed: seed, program: app(payment).with(false)}).runPlan().timeline.events {
+			var token int
+			if _, after, ok := strings.Cut(e.text, ", token "); ok {
+				fmt.Sscan(after, &token)
+				require.Greater(t, token, highest)
+				require.NotContains(t, granted, e.key)
+				granted[e.key], highest = e.at, token
+			} else if e.role == expiryLine {
+				require.GreaterOrEqual(t, e.at-granted[e.key], brief.Lease)
+				delete(granted, e.key)
+				expiries++
+			} else if e.role == plainLine && strings.Contains(e.text, " releases ") {
+				delete(granted, e.key)
+			}
+		}
+	}
+	require.Positive(t, expiries)
+}
+
+func TestNoGoroutineRemains(t *testing.T) {
+	for _, a := range apps {
+		for seed := range seeds(6, 30) {
+			var bubble string
+			s := subject{t: t, options: a.options, seed: seed, program: func(w *World) error {
+				bubble = currentGoroutine().bubble
+				return a.app(w, seed%2 == 0)
+			}}
+			s.runPlan()
+			require.NotEmpty(t, bubble)
+			require.Empty(t, goroutinesOf(bubble, allGoroutines()), "%s, seed %d", a.name, seed)
+		}
+	}
+}
+
+func TestPlanReachesEveryPhase(t *testing.T) {
+	for _, steps := range []int{10, 1000, 1_000_000} {
+		late := 0
+		for seed := range uint64(1000) {
+			isLate := func(f fault) bool { return steps*9/10 <= f.step && f.step < steps }
+			if slices.ContainsFunc(plan(seed, false), isLate) {
+				late++
+			}
+		}
+		require.Greater(t, late, 50, "seeds with a fault in the last tenth of %d steps", steps)
+	}
+}
+
+func BenchmarkRun(b *testing.B) {
+	for _, a := range apps {
+		b.Run(a.name, func(b *testing.B) {
+			// A bubble needs a testing.T, which a benchmark can get only from a test run of its own.
+			var seed uint64
+			testing.RunTests(func(_, _ string) (bool, error) { return true, nil }, []testing.InternalTest{{
+				Name: a.name,
+				F: func(t *testing.T) {
+					for ; seed < uint64(b.N); seed++ {
+						subject{t: t, options: a.options, seed: seed, program: a.app.with(false)}.runPlan()
+					}
+				},
+			}})
+		})
+	}
+}
