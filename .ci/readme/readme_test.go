@@ -140,8 +140,15 @@ func TestGuides(t *testing.T) {
 			require.NoError(t, os.WriteFile(file, []byte("package app\n"+code), 0o644))
 		}
 	}
-	depend := strings.Replace(regexp.MustCompile(`go mod edit .*`).FindString(all), "../ticketing", "'"+repo+"'", 1)
-	mustRun(t, app, "go mod init app && "+depend+" && go test -short")
+	mustRun(t, app, "go mod init app && "+dependCommand(t)+" && go test -short")
+}
+
+// dependCommand returns the client guide's command that makes a module depend on this repository.
+func dependCommand(t *testing.T) string {
+	repo, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	command := regexp.MustCompile(`go mod edit .*`).FindString(readFile(t, clientGuideFile))
+	return strings.Replace(command, "../ticketing", "'"+repo+"'", 1)
 }
 
 func readFile(t *testing.T, name string) string {

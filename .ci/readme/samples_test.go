@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "rewrite the samples of output in the README and the manual")
+var update = flag.Bool("update", false, "rewrite the samples of output in the documents")
 
 var (
 	// In a sample of a command's output, failure matches the line that shows that the command fails, and violation the
