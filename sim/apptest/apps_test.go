@@ -285,6 +285,49 @@ func leader(bug int) app {
 	}
 }
 
+// recovery finishes the moves that an earlier holder left in the journal. The bug is that it then clears the journal
+// first, so it takes two faults: one in a move, and one in that move's recovery.
+func recovery(w *World, isBuggy bool) error {
+	db := newStore()
+	apply := func(p *Process, g *client.Grant, n int, clearsFirst bool) error {
+		rows := []string{"out", "in", "applied"}
+		if clearsFirst {
+			rows = []string{"applied", "out", "in"}
+		}
+		for _, row := range rows {
+			if err := db.put(p, g, row, n); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	move := func(p *Process, g *client.Grant) error {
+		var n, applied int
+		err := db.call(p, g, "open", func() {
+			if n, applied = db.rows["journal"], db.rows["applied"]; applied == n {
+				require.Equal(w, db.rows["out"], db.rows["in"])
+				db.rows["journal"]++
+			}
+		})
+		switch {
+		case err != nil:
+			return err
+		case applied < n:
+			return apply(p, g, n, isBuggy)
+		}
+		return apply(p, g, n+1, false)
+	}
+	replicate(w, 3, func(ctx context.Context, p *Process) error {
+		for range 10 {
+			p.Do(ctx, "books", client.AcquireOptions{Wait: time.Minute, Lease: sec},
+				func(_ context.Context, g *client.Grant) error { return move(p, g) })
+		}
+		return nil
+	})
+	w.Wait()
+	return nil
+}
+
 // migration runs once at startup. The bug is to record it in a call of its own.
 func migration(w *World, isBuggy bool) error {
 	db := newStore()

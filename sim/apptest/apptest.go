@@ -17,9 +17,10 @@ import (
 
 // Options configures [Run].
 type Options struct {
-	First, Seeds uint64        // the first seed, and how many to run; default 200
-	NoPauses     bool          // no holder stalls or gets its grant late; for a store without fencing
-	Limit        time.Duration // how long the program may run after a fault; default 10 minutes plus 20 leases
+	First    uint64        // the first seed
+	Seeds    uint64        // how many seeds to run; default 200
+	NoPauses bool          // no holder stalls or gets its grant late; for a store without fencing
+	Limit    time.Duration // how long the program may run after a fault; default 10 minutes plus 20 leases
 }
 
 const seedsDefault = 200

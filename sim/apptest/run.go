@@ -42,8 +42,8 @@ func (s subject) run(faults []fault) result {
 	return r
 }
 
-// ignoreLeak recovers from synctest's panic about goroutines that never end. A service may rightly run until its
-// process is killed, and only its main goroutine is told of that.
+// ignoreLeak recovers from synctest's panic about goroutines that never end. They are no fault of the program, because
+// a real process would take them with it when it exits or crashes.
 func ignoreLeak() {
 	if v := recover(); v != nil && !strings.HasPrefix(fmt.Sprint(v), "deadlock: ") {
 		panic(v)
