@@ -30,11 +30,16 @@ const seedsDefault = 200
 // go test -run.
 func Run(t *testing.T, o Options, program func(*World) error) {
 	t.Helper()
+	if program == nil {
+		t.Fatal("apptest: the program is nil")
+	}
 	if o.Limit < 0 {
 		t.Fatalf("apptest: Options.Limit is %v, which is negative", o.Limit)
 	}
 	// A panic prints only its own goroutine by default, and one that a timer started does not carry the seed's label.
 	debug.SetTraceback("all")
+	// A context creates its channel on first use. If a run did that, its use in the next run would crash the binary.
+	t.Context().Done()
 
 	seed, isSelected := selectedSeed(t)
 	if isSelected {
@@ -47,13 +52,13 @@ func Run(t *testing.T, o Options, program func(*World) error) {
 		passed := t.Run(fmt.Sprint("seed=", s.seed), func(sub *testing.T) {
 			sub.Helper()
 			s.t = sub
-			total.add(s.test(t))
+			total.add(s.test(t, total.seeds > 0))
 		})
 		if !passed {
 			return
 		}
 	}
-	if total.seeds == 0 { // go test -run or -skip left out every seed
+	if total.seeds == 0 { // Every seed was skipped, or left out by go test -run.
 		return
 	}
 
@@ -61,7 +66,7 @@ func Run(t *testing.T, o Options, program func(*World) error) {
 	// Faults can keep a few seeds from ever getting a lock, so only a run without them can show that none is taken.
 	if total.grants == 0 && (subject{t: t, options: o, seed: o.First, program: program}).run(nil).grants == 0 {
 		t.Error("no process got a lock before the program returned or called Calm, so nothing was tested\n" +
-			"give each Process's Client to your code, and wait for the processes, for example with World.Wait")
+			"check that your code uses each Process's Client, and look at the errors that it returns")
 	}
 }
 
@@ -83,12 +88,13 @@ type subject struct {
 
 // A result describes one run.
 type result struct {
-	failure  string // empty if the run passed
-	isStuck  bool   // the clock stopped, so the run will never end
-	injected []fault
-	timeline timeline
+	failure   string // empty if the run passed
+	isSkipped bool
+	isStuck   bool // the clock stopped, so the run will never end
+	injected  []fault
+	timeline  timeline
 	counts
 }
 
 // counts are the events of a run that could have met a fault, which excludes those after Calm.
-type counts struct{ grants, expiries, calls int }
+type counts struct{ grants, expiries, overtaken, calls int }

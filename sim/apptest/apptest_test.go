@@ -29,8 +29,6 @@ func eachApp(t *testing.T, isBuggy bool, test func(t *testing.T, s subject)) {
 	}
 }
 
-func (s subject) runPlan() result { return s.run(plan(s.seed, s.options.NoPauses)) }
-
 func TestCorrectAppsPass(t *testing.T) {
 	eachApp(t, false, func(t *testing.T, s subject) {
 		s.options.Seeds = seeds(30, 150)
@@ -43,7 +41,7 @@ func TestBugsAreFoundAndShrunk(t *testing.T) {
 	eachApp(t, true, func(t *testing.T, s subject) {
 		var found, faults uint64
 		for ; s.seed < cmp.Or(*seedsFlag, seedsDefault) && (*seedsFlag > 0 || found < long.N[uint64](1, 5)); s.seed++ {
-			if r := s.runPlan(); r.failure != "" {
+			if r := s.runSeed(); r.failure != "" {
 				shrunk := s.shrink(r)
 				require.NotEmpty(t, shrunk.injected, "the bug needs a fault")
 				require.LessOrEqual(t, len(shrunk.injected), len(r.injected))
@@ -75,9 +73,9 @@ func TestSeedsRepeat(t *testing.T) {
 	eachApp(t, true, func(t *testing.T, s subject) {
 		var otherVerdicts, otherHistories uint64
 		for s.seed = range seeds(4, 10) {
-			first, sameVerdict, sameHistory := s.runPlan(), true, true
+			first, sameVerdict, sameHistory := s.runSeed(), true, true
 			for range 9 {
-				r := s.runPlan()
+				r := s.runSeed()
 				sameVerdict = sameVerdict && (r.failure == "") == (first.failure == "")
 				sameHistory = sameHistory && slices.Equal(history(r), history(first))
 			}
@@ -95,13 +93,11 @@ func TestSeedsRepeat(t *testing.T) {
 	})
 }
 
-// only returns the faults of a seed's plan, all turned into one kind.
-func only(k kind, seed uint64) []fault {
-	faults := plan(seed, false)
-	for i := range faults {
-		faults[i].kind = k
-	}
-	return faults
+// only returns a nemesis that injects one kind of fault.
+func only(k kind, seed uint64) nemesis {
+	p := newPlanner(seed, false)
+	p.kinds = []kind{k}
+	return nemesis{planner: p}
 }
 
 func TestEachFaultAloneRevealsABug(t *testing.T) {
@@ -120,11 +116,11 @@ func TestEachFaultAloneRevealsABug(t *testing.T) {
 		t.Run(kinds[k].name, func(t *testing.T) {
 			t.Parallel()
 			for seed := range uint64(2000) {
-				s, faults := subject{t: t, seed: seed, program: victim.with(true)}, only(kind(k), seed)
-				if s.run(faults).failure != "" {
+				s := subject{t: t, seed: seed, program: victim.with(true)}
+				if s.runUnder(only(kind(k), seed)).failure != "" {
 					require.Empty(t, s.run(nil).failure, "without faults")
 					s.program = victim.with(false)
-					require.Empty(t, s.run(faults).failure, "without the bug")
+					require.Empty(t, s.runUnder(only(kind(k), seed)).failure, "without the bug")
 					return
 				}
 			}
@@ -138,7 +134,7 @@ func TestServiceKeepsItsAssumptions(t *testing.T) {
 	expiries := 0
 	for seed := range seeds(30, 200) {
 		granted, highest := map[string]time.Duration{}, 0
-		for _, e := range (subject{t: t, seed: seed, program: app(payment).with(false)}).runPlan().timeline.events {
+		for _, e := range (subject{t: t, seed: seed, program: app(payment).with(false)}).runSeed().timeline.events {
 			var token int
 			if _, after, ok := strings.Cut(e.text, ", token "); ok {
 				fmt.Sscan(after, &token)
@@ -165,23 +161,33 @@ func TestNoGoroutineRemains(t *testing.T) {
 				bubble = currentGoroutine().bubble
 				return a.app(w, seed%2 == 0)
 			}}
-			s.runPlan()
+			s.runSeed()
 			require.NotEmpty(t, bubble)
 			require.Empty(t, goroutinesOf(bubble, allGoroutines()), "%s, seed %d", a.name, seed)
 		}
 	}
 }
 
-func TestPlanReachesEveryPhase(t *testing.T) {
-	for _, steps := range []int{10, 1000, 1_000_000} {
-		late := 0
-		for seed := range uint64(1000) {
-			isLate := func(f fault) bool { return steps*9/10 <= f.step && f.step < steps }
-			if slices.ContainsFunc(plan(seed, false), isLate) {
-				late++
+func TestRareWorkMeetsFaultsHoweverLate(t *testing.T) {
+	const seeds = 200
+	for _, polls := range []int{0, 10_000} {
+		duringPolls, duringJob := 0, 0
+		for seed := range uint64(seeds) {
+			p := newPlanner(seed, false)
+			visit := func(name string, faults *int) {
+				if _, isDue := p.draw(point{beforeCall, name}); isDue {
+					*faults++
+				}
+			}
+			for range polls {
+				visit("poll", &duringPolls)
+			}
+			for _, name := range []string{"read", "compute", "write"} {
+				visit(name, &duringJob)
 			}
 		}
-		require.Greater(t, late, 50, "seeds with a fault in the last tenth of %d steps", steps)
+		require.Greater(t, duringJob, seeds/5, polls)
+		require.Less(t, duringPolls, 30*seeds, polls)
 	}
 }
 
@@ -194,7 +200,7 @@ func BenchmarkRun(b *testing.B) {
 				Name: a.name,
 				F: func(t *testing.T) {
 					for ; seed < uint64(b.N); seed++ {
-						subject{t: t, options: a.options, seed: seed, program: a.app.with(false)}.runPlan()
+						subject{t: t, options: a.options, seed: seed, program: a.app.with(false)}.runSeed()
 					}
 				},
 			}})

@@ -10,7 +10,8 @@ import (
 
 // A nemesis injects a run's faults. World.mu guards it, and must be held for every function in this file.
 type nemesis struct {
-	pending    []fault
+	planner    *planner // adds to pending; nil if the faults are given
+	pending    []fault  // ordered by step
 	steps      int
 	active     int       // faults in progress
 	quietSince time.Time // when the latest fault ended
@@ -66,6 +67,11 @@ func (w *World) step(p *Process, at point) {
 	n := &w.nemesis
 	step := n.steps
 	n.steps++
+	if n.planner != nil {
+		if f, isDue := n.planner.draw(at); isDue {
+			n.pending = append(n.pending, f)
+		}
+	}
 
 	for i, f := range n.pending {
 		if f.step > step {
@@ -89,7 +95,8 @@ func (n *nemesis) suits(k kind, p *Process, at point) bool {
 	case pause:
 		return at.isInProgram()
 	case crash:
-		return p.restart != nil
+		// After main has returned, only a step by one of its goroutines shows that the process is still at work.
+		return p.restart != nil && (!p.hasReturned || at.stage != atGrant)
 	case lostReply, slowReply:
 		return !at.isInProgram() && p.link != nil && !p.hasLinkFault
 	case partition:
@@ -190,6 +197,9 @@ func (in injection) crash() {
 		if p.link != nil {
 			p.link.Reset()
 		}
+	}
+	if p.hasReturned {
+		in.unfinished++
 	}
 	p.kill()
 	if in.random.IntN(2) == 0 {

@@ -66,10 +66,14 @@ func (o *overtaking) isOvertakenBy(key string) bool {
 // noteGrant tells the paused holders that p was granted key. w.mu must be held.
 func (w *World) noteGrant(p *Process, key string) {
 	for _, o := range w.nemesis.overtakes {
-		if o.isOvertakenBy(key) {
-			o.next = p
-			w.changed.Broadcast()
+		if !o.isOvertakenBy(key) {
+			continue
 		}
+		if o.next == nil {
+			w.count(&w.result.overtaken)
+		}
+		o.next = p
+		w.changed.Broadcast()
 	}
 }
 

@@ -31,8 +31,8 @@ var kinds = [...]struct {
 	weight int
 	stalls bool // it can make a holder outlast its lease without knowing
 }{
-	overtake:     {"overtaken holder", 8, true},
-	pause:        {"other pause", 2, true},
+	overtake:     {"pause", 8, true},
+	pause:        {"pause", 2, true},
 	crash:        {"crash", 3, false},
 	lostReply:    {"lost reply", 2, false},
 	slowReply:    {"slow reply", 1, true},
@@ -42,28 +42,35 @@ var kinds = [...]struct {
 	overload:     {"overload", 1, false},
 }
 
-// faultsMax bounds a plan. With the gaps that plan draws, that many faults last for billions of steps.
-const faultsMax = 64
+// A planner draws a seed's faults as the run reaches its points.
+type planner struct {
+	random *rand.Rand
+	kinds  []kind
+	gap    int           // the mean number of steps between the first faults
+	visits map[point]int // how often the run has reached each point
+	echo   int           // if positive, a fault is due in this many steps
+}
 
-// plan returns a seed's faults, ordered by step.
-func plan(seed uint64, noPauses bool) []fault {
+func newPlanner(seed uint64, noPauses bool) *planner {
 	r := rand.New(rand.NewPCG(seed, 0))
-	choices := chooseKinds(r, noPauses)
+	return &planner{random: r, kinds: chooseKinds(r, noPauses), gap: 2 << r.IntN(5), visits: map[point]int{}}
+}
 
-	// Some seeds suit short programs, and others long ones. The gaps grow with the run, so that its last phase gets
-	// faults however long it is, and a program that needs peace to finish eventually has it.
-	gap := 2 << r.IntN(5)
-	faults := make([]fault, faultsMax)
-	step := r.IntN(gap)
-	for i := range faults {
-		faults[i] = fault{kind: choices[r.IntN(len(choices))], step: step, details: r.Uint64()}
-		if r.IntN(4) == 0 { // Some bugs need a second fault during the recovery from the first.
-			step += 1 + r.IntN(8)
-		} else {
-			step += 1 + r.IntN(2*gap+step)
-		}
+// draw decides whether a fault is due at a point, and if so draws its kind and details.
+//
+// Faults get rarer as a run goes on, so that their number grows only with the logarithm of its length, and a program
+// that needs peace to finish eventually has it. Each point ages by its own visits. A job that runs once, after a
+// thousand polls, therefore meets as many faults as if it had come first.
+func (p *planner) draw(at point) (_ fault, isDue bool) {
+	p.visits[at]++
+	age := p.visits[at] * len(p.visits)
+	if p.echo--; p.echo != 0 && p.random.IntN(p.gap+age/2) != 0 {
+		return fault{}, false
 	}
-	return faults
+	if p.random.IntN(4) == 0 { // Some bugs need a second fault during the recovery from the first.
+		p.echo = 1 + p.random.IntN(8)
+	}
+	return fault{kind: p.kinds[p.random.IntN(len(p.kinds))], details: p.random.Uint64()}, true
 }
 
 // chooseKinds returns a random subset of the kinds, each repeated by its weight. Leaving kinds out (swarm testing)

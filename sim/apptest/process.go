@@ -30,6 +30,7 @@ type Process struct {
 
 	// World.mu guards the remaining fields.
 	restart       func()           // starts the process's successor; nil if the process must not crash
+	hasReturned   bool             // its main has returned
 	crashedAt     time.Time        // zero until it crashes
 	held          map[string]int   // for each key, the grants that its callers have received and not released
 	requests      int              // calls to the client in progress
@@ -96,7 +97,7 @@ func (w *World) start(name string, o client.Options, main func(context.Context, 
 	w.spawn(func() {
 		defer w.withLock(func() {
 			if !p.hasCrashed() {
-				p.restart = nil
+				p.hasReturned = true
 				w.unfinished--
 			}
 		})
@@ -175,7 +176,7 @@ func (p *Process) wait(d time.Duration) {
 		return
 	}
 
-	// Go cannot kill a goroutine, and a correct program may retry for ever. Each retry therefore takes as long as all
+	// Go cannot kill a goroutine, and a correct program may retry forever. Each retry therefore takes as long as all
 	// earlier ones, and ends the goroutine once nothing can depend on it.
 	w.await(time.Since(p.crashedAt), func() bool { return w.isGone })
 	if w.isGone {

@@ -68,10 +68,24 @@ var ownFrame = regexp.MustCompile(`(?m)^\t\s+\S*(/sim/apptest/[a-z]+\.go|runtime
 func (r *recorder) guard(prefix string, f func() error) {
 	hasReturned := false
 	defer func() {
-		if v := recover(); v != nil {
-			r.fail(fmt.Sprintf("%spanic: %v\n    at %s", prefix, v, currentGoroutine().place(framesMax)))
-		} else if !hasReturned && !r.Skipped() {
-			r.fail(prefix + "a goroutine exited without returning, at " + currentGoroutine().place(1))
+		v := recover()
+		text := fmt.Sprintf("%spanic: %v", prefix, v)
+		if v == nil {
+			if hasReturned || r.Skipped() {
+				return
+			}
+			text = prefix + "a goroutine exited without returning"
+		}
+		if place := currentGoroutine().place(framesMax); place != "" {
+			text += "\n    at " + place
+		}
+
+		// After a crash, a program may panic with the error that it gets. Any other panic is a bug in its shutdown.
+		_, isError := v.(error)
+		if _, isRuntimeError := v.(runtime.Error); v == nil || isError && !isRuntimeError {
+			r.fail(text)
+		} else {
+			r.world.withLock(func() { r.world.fail(text) })
 		}
 	}()
 	if err := f(); err != nil {

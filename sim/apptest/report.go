@@ -2,6 +2,7 @@ package apptest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,12 +13,12 @@ import (
 // repeats is how often a failing seed runs again, to tell how reliably it fails.
 const repeats = 10
 
-// test runs the seed under its planned faults, and explains any failure in s.t, which is a subtest of parent.
-func (s subject) test(parent *testing.T) result {
+// test runs the seed, and explains any failure in s.t, which is a subtest of parent. followsPass tells whether an
+// earlier seed has run.
+func (s subject) test(parent *testing.T, followsPass bool) result {
 	s.t.Helper()
 	hadFailed := parent.Failed()
-	faults := plan(s.seed, s.options.NoPauses)
-	r := s.run(faults)
+	r := s.runSeed()
 
 	switch {
 	case s.t.Failed(): // The race detector has printed its report.
@@ -28,33 +29,44 @@ func (s subject) test(parent *testing.T) result {
 	case r.isStuck:
 		s.fail(r.failure, s.command(false))
 	case r.failure != "":
-		s.explain(faults, r)
+		s.explain(r, followsPass)
+	case r.isSkipped:
+		s.t.SkipNow()
 	case s.showsAll:
 		s.t.Log("\n" + display.Inert(s.timeline(r)))
 	}
 	return r
 }
 
-// explain repeats and shrinks the failing run r, which had the given faults planned, and reports it.
-func (s subject) explain(faults []fault, r result) {
+// explain repeats and shrinks the failing run r, and reports it.
+func (s subject) explain(r result, followsPass bool) {
 	s.t.Helper()
 	again := 0
 	for range repeats {
-		if s.run(faults).failure != "" {
+		if s.runSeed().failure != "" {
 			again++
 		}
 	}
 	shrunk := s.shrink(r)
 
-	size := fmt.Sprintf("shrunk from %s to %d", display.Plural(len(r.injected), "fault"), len(shrunk.injected))
+	summary := fmt.Sprintf("shrunk from %s to %d", display.Plural(len(r.injected), "fault"), len(shrunk.injected))
 	if len(shrunk.injected) == 0 {
-		size = "it fails without any fault"
+		summary = "it fails without any fault"
 	}
-	recurrence := fmt.Sprintf("%s; the seed failed again in %d of %d runs", size, again, repeats)
-	if again < repeats {
-		recurrence += "\na seed does not fix the order of goroutines within an instant, map order or other randomness"
+	summary += fmt.Sprintf("; the seed failed again in %d of %d runs", again, repeats)
+
+	var advice string
+	previous := s
+	previous.seed--
+	switch {
+	case again < repeats:
+		advice = "a seed does not fix map order, the program's own randomness, or the order of goroutines in an instant"
+	case followsPass && previous.runSeed().failure != "":
+		advice = fmt.Sprintf("seed %d passed, but fails now too; create all state inside the program", previous.seed)
+	case slices.ContainsFunc(shrunk.injected, func(f fault) bool { return kinds[f.kind].stalls }):
+		advice = "if your store cannot fence, set Options.NoPauses"
 	}
-	s.fail(shrunk.failure, recurrence, s.timeline(shrunk), s.command(again < repeats))
+	s.fail(shrunk.failure, summary, advice, s.timeline(shrunk), s.command(again < repeats))
 }
 
 // fail fails the seed's subtest with the given paragraphs, of which some may be empty.
@@ -103,6 +115,7 @@ func (t *tally) add(r result) {
 	t.seeds++
 	t.grants += r.grants
 	t.expiries += r.expiries
+	t.overtaken += r.overtaken
 	t.calls += r.calls
 	for _, f := range r.injected {
 		t.faults[f.kind]++
@@ -110,11 +123,23 @@ func (t *tally) add(r result) {
 }
 
 func (t *tally) String() string {
-	var faults []string
+	var names []string
+	totals := map[string]int{}
 	for k, n := range t.faults {
-		faults = append(faults, strings.ReplaceAll(display.Plural(n, kinds[k].name), " ", display.NoBreak))
+		names = append(names, kinds[k].name)
+		totals[kinds[k].name] += n
 	}
-	return fmt.Sprintf("%s: %s, %s, %s\n%s", display.Plural(t.seeds, "seed"), display.Plural(t.grants, "grant"),
-		display.Plural(t.expiries, "expired lease"), display.Plural(t.calls, "store call"),
-		strings.TrimSpace(display.Wrap("faults: "+strings.Join(faults, ", "), 4)))
+	var faults []string
+	for _, name := range slices.Compact(names) {
+		faults = append(faults, strings.ReplaceAll(display.Plural(totals[name], name), " ", display.NoBreak))
+	}
+
+	text := fmt.Sprintf("%s: %s, %s, %s, %s\n", display.Plural(t.seeds, "seed"), display.Plural(t.grants, "grant"),
+		display.Plural(t.expiries, "expired lease"), display.Plural(t.overtaken, "overtaken holder"),
+		display.Plural(t.calls, "store call"))
+	text += display.Wrap("faults: "+strings.Join(faults, ", "), 4)
+	if t.calls == 0 {
+		text += "nothing used Process.Call, so no fault came between two operations on a store"
+	}
+	return strings.TrimSpace(text)
 }

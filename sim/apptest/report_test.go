@@ -61,8 +61,8 @@ func TestPassSaysWhatWasInjected(t *testing.T) {
 	o := Options{NoPauses: true, Seeds: 60}
 	output, passed := inChild(t, func() { Run(t, o, app(migration).with(false)) }, "-test.v")
 	require.True(t, passed, output)
-	require.Regexp(t, `60 seeds: \d+ grants, [1-9]\d* expired leases, \d+ store calls\n +`+
-		`faults: 0 overtaken holders, 0 other pauses, [1-9]\d* crashes,`, output)
+	require.Regexp(t, `60 seeds: \d+ grants, [1-9]\d* expired leases, 0 overtaken holders, \d+ store calls\n +`+
+		`faults: 0 pauses, [1-9]\d* crashes,`, output)
 }
 
 func TestSelectedSeedNeedNotBeInTheRange(t *testing.T) {
@@ -73,10 +73,8 @@ func TestSelectedSeedNeedNotBeInTheRange(t *testing.T) {
 }
 
 func TestNoLockIsNoPass(t *testing.T) {
-	lock := func(ctx context.Context, p *Process) error { p.Do(ctx, "key", brief, nothing); return nil }
 	for name, program := range map[string]func(*World) error{
 		"no lock":    func(w *World) error { return w.NewProcess("p", defaults).Call("put", noEffect) },
-		"no wait":    func(w *World) error { w.Go("p", defaults, lock); return nil },
 		"calm first": func(w *World) error { w.Calm(); return migration(w, false) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -85,6 +83,26 @@ func TestNoLockIsNoPass(t *testing.T) {
 			require.Contains(t, output, "no process got a lock")
 		})
 	}
+}
+
+func TestSharedStateIsNoticed(t *testing.T) {
+	runs := 0
+	output, passed := inChild(t, func() {
+		Run(t, Options{}, func(w *World) error {
+			runs++
+			require.Less(w, runs, 3)
+			return nil
+		})
+	})
+	require.False(t, passed)
+	require.Contains(t, output, "seed 1 passed, but fails now too")
+}
+
+func TestSkip(t *testing.T) {
+	skip := func(w *World) error { w.Skip(); return nil }
+	output, passed := inChild(t, func() { Run(t, Options{Seeds: 1}, skip) }, "-test.v")
+	require.True(t, passed, output)
+	require.Contains(t, output, "--- SKIP: TestSkip/seed=0")
 }
 
 // contend has two goroutines hold mu across a call.
@@ -121,13 +139,14 @@ func TestAccidentsNameTheirSeed(t *testing.T) {
 		},
 		"deadlock": {
 			func(*testing.T, *Process) { <-make(chan int) },
-			`(?s)still running after .* raise Options.Limit.* 1 goroutine at ` + here + `.*\(chan receive\)`,
+			`(?s)still running after .* 1 goroutine at ` + here + `.*\(chan receive\).*Options.Limit`,
 		},
 		"mutex": {
 			func(_ *testing.T, p *Process) { contend(p, new(sync.Mutex)) },
 			`(?s)channel of capacity 1.*waiting:\s+1 goroutine at ` + here + ` \(sync.Mutex.Lock\).*may hold.*` + here,
 		},
-		"outside channel": {func(*testing.T, *Process) { <-outside }, `(?s)something outside the run.*` + here},
+		"outside channel":   {func(*testing.T, *Process) { <-outside }, `(?s)something outside the run.*` + here},
+		"enclosing context": {func(t *testing.T, _ *Process) { <-t.Context().Done() }, `something outside the run`},
 		"enclosing t": {
 			func(t *testing.T, _ *Process) { require.Equal(t, 1, 2) },
 			`report to the World, not to t`,

@@ -3,6 +3,7 @@ package apptest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"runtime/pprof"
 	"slices"
@@ -14,11 +15,20 @@ import (
 	"ticketing/client/clienttest"
 )
 
-// run runs the program once, in a bubble of its own. Meanwhile it watches from outside for a clock that has stopped.
+// runSeed runs the program under the seed's own faults, and run under the given ones.
+func (s subject) runSeed() result {
+	return s.runUnder(nemesis{planner: newPlanner(s.seed, s.options.NoPauses)})
+}
+
 func (s subject) run(faults []fault) result {
-	w := &World{options: s.options, seed: s.seed, starts: map[string]int{}, grants: map[uint64]grant{}}
+	return s.runUnder(nemesis{pending: slices.Clone(faults)})
+}
+
+// runUnder runs the program in a bubble of its own. Meanwhile it watches from outside for a clock that has stopped.
+func (s subject) runUnder(n nemesis) result {
+	n.demand = map[string]demand{}
+	w := &World{options: s.options, seed: s.seed, nemesis: n, starts: map[string]int{}, grants: map[uint64]grant{}}
 	w.changed.L = &w.mu
-	w.nemesis = nemesis{pending: slices.Clone(faults), demand: map[string]demand{}}
 
 	bubble, done := make(chan string, 1), make(chan struct{})
 	// The label is inherited by the program's goroutines, and names the seed if one of them crashes the test binary.
@@ -67,7 +77,7 @@ func (w *World) live(ctx context.Context, t *testing.T, program func(*World) err
 		defer w.withLock(func() { hasReturned = true })
 		defer w.recorder.cleanUp()
 		defer w.withLock(w.stop)
-		w.recorder.guard("", func() error { return program(w) })
+		w.recorder.guard("", func() error { return cmp.Or(program(w), w.checkStarted()) })
 	})
 
 	for !w.isStopped() && w.timeLeft() > 0 {
@@ -77,10 +87,31 @@ func (w *World) live(ctx context.Context, t *testing.T, program func(*World) err
 		w.await(w.limit(), func() bool { return hasReturned })
 	}
 	if !hasReturned && w.result.failure == "" {
-		w.fail(fmt.Sprintf("the program is still running after %v without a fault; if it needs longer, raise "+
-			"Options.Limit\n%s", w.limit(), describe(goroutinesOf(currentGoroutine().bubble, allGoroutines()))))
+		w.failAtLimit()
 	}
+	w.result.isSkipped = t.Skipped()
 	w.drain()
+}
+
+// checkStarted returns an error if no time has passed since the last call to Go, so that its process has not begun.
+func (w *World) checkStarted() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if time.Now().Equal(w.lastGo) {
+		return errors.New("the program returned before its processes began; call World.Wait, or sleep while they run")
+	}
+	return nil
+}
+
+// failAtLimit fails the run with the places at which its goroutines wait. w.mu must be held.
+func (w *World) failAtLimit() {
+	w.mu.Unlock()
+	time.Sleep(1) // The goroutines that woke with this one block again.
+	places := describe(goroutinesOf(currentGoroutine().bubble, allGoroutines()))
+	w.mu.Lock()
+	w.fail(fmt.Sprintf("the program is still running after %v without a fault:\n%s"+
+		"if it needs longer, raise Options.Limit; if its processes never return, sleep instead of calling Wait",
+		w.limit(), places))
 }
 
 func (w *World) withLock(f func()) {

@@ -2,9 +2,11 @@ package apptest
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // A timeline lists a run's events in order. Some may have been left out.
@@ -56,8 +58,7 @@ func (t *timeline) add(e event) {
 }
 
 // excerpt returns the faults, and the other events that best explain a failure, up to about n in all. Those are the
-// events nearest to a fault or to the end. Log lines, and events about the locks and calls that met a fault or an
-// expiry, reach much further than the rest, so that an unrelated busy lock does not crowd them out.
+// events nearest to a fault or to the end, as a ruler measures it.
 func (t timeline) excerpt(n int) timeline {
 	if len(t.events) <= n {
 		return t
@@ -90,28 +91,38 @@ func (t timeline) excerpt(n int) timeline {
 	return excerpt
 }
 
-// A ruler measures how far a sequence of events has come since the beginning or end of a fault. It counts related
-// events and the others separately.
+// A ruler measures how far a sequence of events has come since the beginning or end of a fault. It counts three classes
+// of events separately, so that neither polling nor an unrelated busy lock crowds out the others.
 type ruler struct {
-	keys, calls        map[string]bool // those that met a fault or an expiry
-	related, unrelated int
+	keys, calls map[string]bool // those that met a fault or an expiry
+	counts      map[string]int  // number of events with each shape
+	rareBelow   int
+
+	rare, related, unrelated int // the distance in each class
 }
 
-// unrelatedCost is how many related events are worth as much as one other.
+// unrelatedCost is how many related or rare events are worth as much as one other.
 const unrelatedCost = 12
 
 // newRuler returns a ruler for the given events, which starts far from any fault.
 func newRuler(events []event) *ruler {
-	r := &ruler{keys: map[string]bool{}, calls: map[string]bool{}, related: 1 << 30, unrelated: 1 << 30}
+	const far = 1 << 30
+	r := &ruler{keys: map[string]bool{}, calls: map[string]bool{}, counts: map[string]int{}}
+	r.rare, r.related, r.unrelated = far, far, far
 	for _, e := range events {
 		if e.role == faultLine || e.role == expiryLine {
 			r.keys[e.key], r.calls[e.call] = e.key != "", e.call != ""
 		}
+		r.counts[e.shape()]++
 	}
+	r.rareBelow = slices.Max(slices.Collect(maps.Values(r.counts))) / 4
 	return r
 }
 
-func (r *ruler) restart() { r.related, r.unrelated = 0, 0 }
+// shape returns e's text without its digits, which repetitions of one action tend to share.
+func (e event) shape() string { return strings.Join(strings.FieldsFunc(e.text, unicode.IsDigit), "") }
+
+func (r *ruler) restart() { r.rare, r.related, r.unrelated = 0, 0, 0 }
 
 // measure advances by one event of the given length, and returns its distance.
 func (r *ruler) measure(e event, length int) int {
@@ -119,6 +130,9 @@ func (r *ruler) measure(e event, length int) int {
 	case e.role == faultLine || e.role == repairLine:
 		r.restart()
 		return 0
+	case (e.call != "" || e.role != plainLine) && r.counts[e.shape()] < r.rareBelow:
+		r.rare += length
+		return r.rare
 	case len(r.keys) == 0 || r.keys[e.key] || r.calls[e.call] || e.role == logLine:
 		r.related += length
 		return r.related

@@ -1,6 +1,7 @@
 package apptest
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -32,6 +33,18 @@ func TestExcerptKeepsWhatConcernsTheFault(t *testing.T) {
 	for _, e := range story {
 		require.Contains(t, excerpt.String(), e.text)
 	}
+}
+
+func TestExcerptPrefersRareCallsToPolling(t *testing.T) {
+	var all timeline
+	all.add(event{key: "k", text: "busy", role: faultLine})
+	for i := range 300 {
+		all.add(event{key: "k", call: "size", text: fmt.Sprint("size ", i)})
+		if i == 150 {
+			all.add(event{key: "k", call: "create", text: "create"})
+		}
+	}
+	require.Contains(t, all.excerpt(screenful).String(), "create")
 }
 
 func TestLongLinesAreCut(t *testing.T) {

@@ -13,7 +13,7 @@ var sampleInterval = 500 * time.Millisecond
 // How many equal samples in a row show that the clock has stopped for good. Real I/O gets longer, since it may be slow.
 const (
 	samplesForMutex = 3
-	samplesForOther = 30
+	samplesForOther = 10
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 		"do not hold a contended mutex or sync.Once across Call, a lock request or a sleep\n" +
 		"unlock it first, or replace it with a channel of capacity 1, created inside the program\n"
 	otherAdvice = "the simulated clock cannot advance while a goroutine waits for something outside the run\n" +
-		"replace real I/O with fakes, and create every channel, context and WaitGroup inside the program\n"
+		"replace real I/O with fakes, such as httptest.NewTestServer, and create all channels and contexts inside\n"
 )
 
 // watch waits until done is closed, and returns "". If the bubble's clock stops first, it returns the explanation.

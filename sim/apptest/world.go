@@ -14,7 +14,8 @@ import (
 )
 
 // A World is one run: a lock service, and the processes that use it. Use it instead of the test's t, also with testify.
-// Its first failure ends the run, and its log lines appear in the timeline.
+// Its log lines appear in the timeline. The run ends with its first failure or when the program returns, and all its
+// processes then crash.
 type World struct {
 	testing.TB
 
@@ -37,6 +38,7 @@ type World struct {
 	starts     map[string]int   // number of processes with each name
 	grants     map[uint64]grant // the locks that the service regards as held, by token
 	lease      time.Duration    // the longest so far
+	lastGo     time.Time        // when Go was last called
 	lastTurn   time.Time        // see Process.wait
 	unfinished int              // calls to Go whose main has not returned without a crash
 	goroutines int              // running goroutines that spawn started
@@ -54,13 +56,13 @@ const nodes = 3
 // forever is a timeout that no run reaches.
 const forever = 100 * 365 * 24 * time.Hour
 
-// Go starts a process that runs main. If main returns an error, the seed fails. A crash cuts the process off, cancels
-// ctx, ignores its further failures, and later runs main again in a new Process. Go replaces the client's Addrs, Dial,
-// Secret and TLS.
+// Go starts a process that runs main, whose error fails the seed. A crash cuts the process off, cancels ctx, ignores its
+// further errors, and later runs main again in a new Process. Go replaces the client's Addrs, Dial, Secret and TLS.
 func (w *World) Go(name string, o client.Options, main func(ctx context.Context, p *Process) error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.unfinished++
+	w.lastGo = time.Now()
 	w.start(name, o, main)
 }
 
@@ -83,7 +85,7 @@ func (w *World) Wait() {
 func (w *World) Calm() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.nemesis.pending, w.nemesis.isCalm = nil, true
+	w.nemesis.planner, w.nemesis.pending, w.nemesis.isCalm = nil, nil, true
 	w.await(forever, func() bool { return w.nemesis.active == 0 || w.isStopped() })
 
 	var stranded []uint64

@@ -55,7 +55,7 @@ func TestCrash(t *testing.T) {
 func TestFailuresOfAProcess(t *testing.T) {
 	for want, fail := range map[string]func(w *World) error{
 		"p: returned":                          func(*World) error { return errors.New("returned") },
-		"p: panic: boom\n    at world_test.go": func(*World) error { panic("boom") },
+		"p: panic: boom\n    at world_test.go": func(*World) error { panic(errors.New("boom")) },
 		"Not equal":                            func(w *World) error { require.Equal(w, 1, 2); return nil },
 		"Should be true":                       func(w *World) error { go assert.True(w, false); return nil },
 		"the program failed at world_test.go":  func(w *World) error { w.Fail(); return nil },
@@ -78,6 +78,45 @@ func TestFailuresOfAProcess(t *testing.T) {
 		require.NotContains(t, failure, "process.go")
 		require.Empty(t, runWith(t, program, at(crash, beforeCall, "write")).failure, want)
 	}
+}
+
+func TestBugInShutdownFails(t *testing.T) {
+	for want, bug := range map[string]func(){
+		"p: panic: boom":                 func() { panic("boom") },
+		"p: panic: close of nil channel": func() { close(chan int(nil)) },
+	} {
+		r := runWith(t, func(w *World) error {
+			w.Go("p", defaults, func(ctx context.Context, _ *Process) error { <-ctx.Done(); bug(); return nil })
+			time.Sleep(sec)
+			return nil
+		})
+		require.Contains(t, r.failure, want)
+	}
+}
+
+func TestProcessCrashesAfterMainHasReturned(t *testing.T) {
+	var starts atomic.Int32
+	r := runWith(t, func(w *World) error {
+		w.Go("p", defaults, func(_ context.Context, p *Process) error {
+			starts.Add(1)
+			go p.Call("write", noEffect)
+			return nil
+		})
+		time.Sleep(sec)
+		w.Wait()
+		return nil
+	}, at(crash, afterCall, "write"))
+	require.Empty(t, r.failure)
+	require.EqualValues(t, 2, starts.Load())
+}
+
+func TestForgottenWaitFails(t *testing.T) {
+	r := runWith(t, func(w *World) error {
+		w.NewProcess("setup", defaults).Do(w.Context(), "key", brief, nothing)
+		w.Go("p", defaults, func(context.Context, *Process) error { return nil })
+		return nil
+	})
+	require.Contains(t, r.failure, "returned before its processes began")
 }
 
 // A program that is only ever killed need not watch its context.
@@ -184,6 +223,7 @@ func TestLimitCountsFromTheLastFault(t *testing.T) {
 			return nil
 		}
 		r := s.run([]fault{at(overtake, beforeCall, "put")}) // Nobody comes, so it lasts for several leases.
+		require.Zero(t, r.overtaken)
 		require.Equal(t, want, strings.Contains(r.failure, "after 3s without a fault"), r.failure)
 	}
 }
@@ -205,6 +245,7 @@ func TestOvertakeEndsAfterTheHoldersOwnKey(t *testing.T) {
 		w.Wait()
 		return nil
 	}, at(overtake, beforeCall, "p0"))
+	require.Equal(t, 1, r.overtaken)
 	require.Regexp(t, `(?s)"mine" expires.*p2 is granted "mine".*p0 resumes.*p2 calls`, r.timeline.String())
 }
 
