@@ -62,7 +62,7 @@ func TestBugsAreFoundAndShrunk(t *testing.T) {
 // history returns r's events, without their order within an instant.
 func history(r result) (lines []string) {
 	for _, e := range r.timeline.events {
-		lines = append(lines, fmt.Sprint(int64(e.at), " ", e.text))
+		lines = append(lines, fmt.Sprint(int64(e.at), " ", e.text, e.token))
 	}
 	slices.Sort(lines)
 	return lines
@@ -133,14 +133,12 @@ func TestEachFaultAloneRevealsABug(t *testing.T) {
 func TestServiceKeepsItsAssumptions(t *testing.T) {
 	expiries := 0
 	for seed := range seeds(30, 200) {
-		granted, highest := map[string]time.Duration{}, 0
+		granted, highest := map[string]time.Duration{}, uint64(0)
 		for _, e := range (subject{t: t, seed: seed, program: app(payment).with(false)}).runSeed().timeline.events {
-			var token int
-			if _, after, ok := strings.Cut(e.text, ", token "); ok {
-				fmt.Sscan(after, &token)
-				require.Greater(t, token, highest)
+			if e.token != 0 {
+				require.Greater(t, e.token, highest)
 				require.NotContains(t, granted, e.key)
-				granted[e.key], highest = e.at, token
+				granted[e.key], highest = e.at, e.token
 			} else if e.role == expiryLine {
 				require.GreaterOrEqual(t, e.at-granted[e.key], brief.Lease)
 				delete(granted, e.key)
@@ -173,9 +171,10 @@ func TestRareWorkMeetsFaultsHoweverLate(t *testing.T) {
 	for _, polls := range []int{0, 10_000} {
 		duringPolls, duringJob := 0, 0
 		for seed := range uint64(seeds) {
-			p := newPlanner(seed, false)
+			p, step := newPlanner(seed, false), 0
 			visit := func(name string, faults *int) {
-				if _, isDue := p.draw(point{beforeCall, name}); isDue {
+				step++
+				if _, isDue := p.draw(point{beforeCall, name}, step); isDue {
 					*faults++
 				}
 			}

@@ -77,6 +77,7 @@ func (p *Process) beginRequest(op, key string) (stagger time.Duration) {
 		w.noteDemand(key)
 	} else {
 		p.reach(point{beforeRelease, key}, localLatency)
+		p.lastReleased = key
 		if p.held[key]--; p.held[key] <= 0 { // A release can be repeated.
 			delete(p.held, key)
 		}

@@ -56,15 +56,19 @@ func newPlanner(seed uint64, noPauses bool) *planner {
 	return &planner{random: r, kinds: chooseKinds(r, noPauses), gap: 2 << r.IntN(5), visits: map[point]int{}}
 }
 
-// draw decides whether a fault is due at a point, and if so draws its kind and details.
+// draw decides whether a fault is due at a point, which is the given step, and if so draws its kind and details.
 //
-// Faults get rarer as a run goes on, so that their number grows only with the logarithm of its length, and a program
-// that needs peace to finish eventually has it. Each point ages by its own visits. A job that runs once, after a
-// thousand polls, therefore meets as many faults as if it had come first.
-func (p *planner) draw(at point) (_ fault, isDue bool) {
+// Faults get rarer as a run goes on, so that a long run has few more than a short one, and a program that needs peace
+// to finish eventually has it. Each point ages by its own visits, so that a thousand polls do not use up the faults of
+// the job that follows them.
+func (p *planner) draw(at point, step int) (_ fault, isDue bool) {
 	p.visits[at]++
-	age := p.visits[at] * len(p.visits)
-	if p.echo--; p.echo != 0 && p.random.IntN(p.gap+age/2) != 0 {
+	age := p.visits[at] * len(p.visits) // the step at which a typical point has this many visits
+	odds := p.gap + age/2
+	if age < step/8 { // A point this rare offers few chances.
+		odds = p.gap/4 + p.visits[at] + 1
+	}
+	if p.echo--; p.echo != 0 && p.random.IntN(odds) != 0 {
 		return fault{}, false
 	}
 	if p.random.IntN(4) == 0 { // Some bugs need a second fault during the recovery from the first.

@@ -33,6 +33,7 @@ type Process struct {
 	hasReturned   bool             // its main has returned
 	crashedAt     time.Time        // zero until it crashes
 	held          map[string]int   // for each key, the grants that its callers have received and not released
+	lastReleased  string           // a key
 	requests      int              // calls to the client in progress
 	link          *clienttest.Link // the client's latest connection, or nil
 	hasLinkFault  bool
@@ -184,11 +185,16 @@ func (p *Process) wait(d time.Duration) {
 	}
 }
 
-// event returns a timeline event about a store call. It names the lock that protects the call, if that is clear.
+// event returns a timeline event about a store call. It names the lock that the process holds or last held, unless it
+// holds several.
 func (p *Process) event(call string) event {
 	e := event{call: call}
-	if len(p.held) == 1 {
-		for e.key = range p.held {
+	switch len(p.held) {
+	case 0:
+		e.key = p.lastReleased
+	case 1:
+		for key := range p.held {
+			e.key = key
 		}
 	}
 	return e

@@ -58,7 +58,7 @@ func (r *recorder) fail(text string) {
 		return
 	}
 	text = strings.TrimRight(ownFrame.ReplaceAllString(text, ""), " \n")
-	w.fail(cmp.Or(text, "the program failed at "+g.place(1)))
+	w.fail(cmp.Or(text, "the program failed without a message"+here()))
 }
 
 // ownFrame matches a line of testify's Error Trace that names this package or the start of a goroutine.
@@ -68,30 +68,36 @@ var ownFrame = regexp.MustCompile(`(?m)^\t\s+\S*(/sim/apptest/[a-z]+\.go|runtime
 func (r *recorder) guard(prefix string, f func() error) {
 	hasReturned := false
 	defer func() {
-		v := recover()
-		text := fmt.Sprintf("%spanic: %v", prefix, v)
-		if v == nil {
-			if hasReturned || r.Skipped() {
-				return
-			}
-			text = prefix + "a goroutine exited without returning"
-		}
-		if place := currentGoroutine().place(framesMax); place != "" {
-			text += "\n    at " + place
-		}
-
-		// After a crash, a program may panic with the error that it gets. Any other panic is a bug in its shutdown.
-		_, isError := v.(error)
-		if _, isRuntimeError := v.(runtime.Error); v == nil || isError && !isRuntimeError {
-			r.fail(text)
-		} else {
-			r.world.withLock(func() { r.world.fail(text) })
+		if v := recover(); v != nil {
+			r.failPanic(v, fmt.Sprintf("%spanic: %v%s", prefix, v, here()))
+		} else if !hasReturned && !r.Skipped() {
+			r.fail(prefix + "a goroutine exited without returning" + here())
 		}
 	}()
 	if err := f(); err != nil {
 		r.fail(prefix + err.Error())
 	}
 	hasReturned = true
+}
+
+// failPanic fails the run for a panic with the value v. A crashed process may panic with the error that the crash
+// causes, but any other panic is a bug in how it stops.
+func (r *recorder) failPanic(v any, text string) {
+	_, isError := v.(error)
+	_, isRuntimeError := v.(runtime.Error)
+	if isError && !isRuntimeError {
+		r.fail(text)
+	} else {
+		r.world.withLock(func() { r.world.fail(text) })
+	}
+}
+
+// here returns a line break and the program's lines on the caller's stack, or "" if there are none.
+func here() string {
+	if place := currentGoroutine().place(framesMax); place != "" {
+		return "\n    at " + place
+	}
+	return ""
 }
 
 func (r *recorder) Cleanup(f func()) { r.world.withLock(func() { r.cleanups = append(r.cleanups, f) }) }

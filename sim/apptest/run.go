@@ -121,7 +121,9 @@ func (w *World) withLock(f func()) {
 }
 
 // limit returns how long the program may run without a fault.
-func (w *World) limit() time.Duration { return cmp.Or(w.options.Limit, 10*time.Minute+20*w.lease) }
+func (w *World) limit() time.Duration {
+	return min(cmp.Or(w.options.Limit, 10*time.Minute+20*w.lease), forever/10)
+}
 
 // timeLeft returns how long it will be at least until the program outlasts the limit.
 func (w *World) timeLeft() time.Duration {

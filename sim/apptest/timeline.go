@@ -2,11 +2,9 @@ package apptest
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 )
 
 // A timeline lists a run's events in order. Some may have been left out.
@@ -22,6 +20,7 @@ type event struct {
 	role      role
 	key, call string // the lock and the store call that the event concerns, if known
 	text      string
+	token     uint64 // of a grant
 }
 
 type role uint8
@@ -91,54 +90,52 @@ func (t timeline) excerpt(n int) timeline {
 	return excerpt
 }
 
-// A ruler measures how far a sequence of events has come since the beginning or end of a fault. It counts three classes
-// of events separately, so that neither polling nor an unrelated busy lock crowds out the others.
+// A ruler measures how far a sequence of events has come since the beginning or end of a fault. Neither polling nor an
+// unrelated busy lock adds to the distance of the other events, so they crowd nothing out.
 type ruler struct {
-	keys, calls map[string]bool // those that met a fault or an expiry
-	counts      map[string]int  // number of events with each shape
-	rareBelow   int
-
-	rare, related, unrelated int // the distance in each class
+	keys, calls        map[string]bool // those that met a fault or an expiry
+	related, unrelated int             // the distance so far, for each class of events
+	seen               map[string]int  // how often each text has occurred since the fault
 }
 
-// unrelatedCost is how many related or rare events are worth as much as one other.
-const unrelatedCost = 12
+const (
+	unrelatedCost = 12 // the length of an unrelated event, in related ones
+	repeatsMax    = 2  // an event is mere repetition after this many; the second can be the bug
+)
 
 // newRuler returns a ruler for the given events, which starts far from any fault.
 func newRuler(events []event) *ruler {
 	const far = 1 << 30
-	r := &ruler{keys: map[string]bool{}, calls: map[string]bool{}, counts: map[string]int{}}
-	r.rare, r.related, r.unrelated = far, far, far
+	r := &ruler{keys: map[string]bool{}, calls: map[string]bool{}, related: far, unrelated: far, seen: map[string]int{}}
 	for _, e := range events {
 		if e.role == faultLine || e.role == expiryLine {
 			r.keys[e.key], r.calls[e.call] = e.key != "", e.call != ""
 		}
-		r.counts[e.shape()]++
 	}
-	r.rareBelow = slices.Max(slices.Collect(maps.Values(r.counts))) / 4
 	return r
 }
 
-// shape returns e's text without its digits, which repetitions of one action tend to share.
-func (e event) shape() string { return strings.Join(strings.FieldsFunc(e.text, unicode.IsDigit), "") }
-
-func (r *ruler) restart() { r.rare, r.related, r.unrelated = 0, 0, 0 }
+func (r *ruler) restart() {
+	r.related, r.unrelated = 0, 0
+	clear(r.seen)
+}
 
 // measure advances by one event of the given length, and returns its distance.
 func (r *ruler) measure(e event, length int) int {
-	switch {
-	case e.role == faultLine || e.role == repairLine:
+	if e.role == faultLine || e.role == repairLine {
 		r.restart()
 		return 0
-	case (e.call != "" || e.role != plainLine) && r.counts[e.shape()] < r.rareBelow:
-		r.rare += length
-		return r.rare
-	case len(r.keys) == 0 || r.keys[e.key] || r.calls[e.call] || e.role == logLine:
-		r.related += length
-		return r.related
 	}
-	r.unrelated += length * unrelatedCost
-	return r.unrelated
+
+	distance := &r.related
+	if len(r.keys) > 0 && !r.keys[e.key] && !r.calls[e.call] && e.role != logLine {
+		distance, length = &r.unrelated, length*unrelatedCost
+	}
+	if r.seen[e.text]++; r.seen[e.text] > repeatsMax {
+		return *distance + r.seen[e.text]*unrelatedCost
+	}
+	*distance += length
+	return *distance
 }
 
 // String returns a table of the events, with the faults marked.
@@ -153,7 +150,11 @@ func (t timeline) String() string {
 		if e.role == faultLine {
 			mark = '>'
 		}
-		fmt.Fprintf(&b, "%c%5d %9.3f  %s\n", mark, e.number, e.at.Seconds(), strings.ReplaceAll(e.text, "\n", " "))
+		fmt.Fprintf(&b, "%c%5d %9.3f  %s", mark, e.number, e.at.Seconds(), strings.ReplaceAll(e.text, "\n", " "))
+		if e.token != 0 {
+			fmt.Fprint(&b, ", token ", e.token)
+		}
+		b.WriteByte('\n')
 	}
 	return b.String()
 }

@@ -1,7 +1,6 @@
 package apptest
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -39,7 +38,7 @@ func TestExcerptPrefersRareCallsToPolling(t *testing.T) {
 	var all timeline
 	all.add(event{key: "k", text: "busy", role: faultLine})
 	for i := range 300 {
-		all.add(event{key: "k", call: "size", text: fmt.Sprint("size ", i)})
+		all.add(event{key: "k", call: "size", text: "size"})
 		if i == 150 {
 			all.add(event{key: "k", call: "create", text: "create"})
 		}

@@ -3,7 +3,6 @@ package apptest
 import (
 	"cmp"
 	"context"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -56,8 +55,8 @@ const nodes = 3
 // forever is a timeout that no run reaches.
 const forever = 100 * 365 * 24 * time.Hour
 
-// Go starts a process that runs main, whose error fails the seed. A crash cuts the process off, cancels ctx, ignores its
-// further errors, and later runs main again in a new Process. Go replaces the client's Addrs, Dial, Secret and TLS.
+// Go starts a process that runs main, whose error fails the seed. A crash cuts the process off, cancels ctx, ignores
+// its further errors, and later runs main again in a new Process. Go replaces the client's Addrs, Dial, Secret and TLS.
 func (w *World) Go(name string, o client.Options, main func(ctx context.Context, p *Process) error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -87,6 +86,7 @@ func (w *World) Calm() {
 	defer w.mu.Unlock()
 	w.nemesis.planner, w.nemesis.pending, w.nemesis.isCalm = nil, nil, true
 	w.await(forever, func() bool { return w.nemesis.active == 0 || w.isStopped() })
+	w.await(2*linkLatency, w.isStopped) // An acquire that a fault delayed can still strand a lock.
 
 	var stranded []uint64
 	for token, g := range w.grants {
@@ -177,7 +177,7 @@ func (w *World) observe(e *server.Event, key string) {
 		w.grants[e.Token] = grant{key, p}
 		w.lease = max(w.lease, time.Duration(e.Lease)*time.Millisecond)
 		w.count(&w.result.grants)
-		w.note(event{key: key}, p.name+" is granted "+quote(key)+", token "+strconv.FormatUint(e.Token, 10))
+		w.note(event{key: key, token: e.Token}, p.name+" is granted "+quote(key))
 		w.noteGrant(p, key)
 		w.step(p, point{atGrant, key})
 		return

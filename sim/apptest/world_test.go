@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"math"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -58,7 +59,7 @@ func TestFailuresOfAProcess(t *testing.T) {
 		"p: panic: boom\n    at world_test.go": func(*World) error { panic(errors.New("boom")) },
 		"Not equal":                            func(w *World) error { require.Equal(w, 1, 2); return nil },
 		"Should be true":                       func(w *World) error { go assert.True(w, false); return nil },
-		"the program failed at world_test.go":  func(w *World) error { w.Fail(); return nil },
+		"without a message\n    at world_test": func(w *World) error { w.Fail(); return nil },
 		"1 and 2":                              func(w *World) error { w.Fatal(1, "and", 2); return nil },
 	} {
 		program := func(w *World) error {
@@ -210,6 +211,23 @@ func TestCalm(t *testing.T) {
 		require.NotContains(t, r.failure, "stranded")
 		require.Equal(t, forgets, r.failure != "", r.failure)
 	}
+}
+
+func TestOneAttemptIsEnoughAfterCalm(t *testing.T) {
+	long := client.AcquireOptions{Lease: time.Hour}
+	Run(t, Options{Seeds: seeds(100, 1000), Limit: math.MaxInt64}, func(w *World) error {
+		replicate(w, 2, func(ctx context.Context, p *Process) error {
+			for range 3 {
+				p.Do(ctx, "key", long, nothing)
+				time.Sleep(10 * ms)
+			}
+			return nil
+		})
+		w.Wait()
+		w.Calm()
+		_, err := w.NewProcess("auditor", defaults).Do(w.Context(), "key", long, nothing)
+		return err
+	})
 }
 
 func TestLimitCountsFromTheLastFault(t *testing.T) {
