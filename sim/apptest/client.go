@@ -2,7 +2,6 @@ package apptest
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"time"
 
@@ -108,6 +107,6 @@ func (p *Process) endRequest(op, key, outcome string, stagger time.Duration) {
 	case outcome == "held":
 		w.note(event{key: key}, p.name+" gives up waiting for "+quote(key))
 	default:
-		w.note(event{key: key}, fmt.Sprintf("%s's %s of %s ends: %s", p.name, op, quote(key), outcome))
+		w.note(event{key: key}, p.name+"'s "+op+" of "+quote(key)+" ends: "+outcome)
 	}
 }

@@ -29,6 +29,7 @@ func (s subject) runUnder(n nemesis) result {
 	n.demand = map[string]demand{}
 	w := &World{options: s.options, seed: s.seed, nemesis: n, starts: map[string]int{}, grants: map[uint64]grant{}}
 	w.changed.L = &w.mu
+	w.result.timeline.events = make([]event, 0, 256)
 
 	bubble, done := make(chan string, 1), make(chan struct{})
 	// The label is inherited by the program's goroutines, and names the seed if one of them crashes the test binary.
