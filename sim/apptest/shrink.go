@@ -19,8 +19,8 @@ type shrinker struct {
 func (s subject) shrink(r result) result {
 	sh := shrinker{s, r, attemptsMax}
 	sh.try(nil)
-	for i := range slices.Backward(r.injected) {
-		sh.try(r.injected[i : i+1])
+	for _, f := range slices.Backward(r.injected[max(0, len(r.injected)-attemptsMax/10):]) {
+		sh.try([]fault{f}) // Most bugs need one fault.
 	}
 	sh.delete()
 
