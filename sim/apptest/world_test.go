@@ -28,7 +28,11 @@ func at(k kind, s stage, name string) fault { return fault{kind: k, only: point{
 func noEffect() error { return nil }
 
 func TestCrash(t *testing.T) {
-	for s, wantEffects := range map[stage]int{beforeCall: 1, afterCall: 2} {
+	for details := range uint64(16) { // Some crashes leave the connection open.
+		s, wantEffects := beforeCall, 1
+		if details%2 == 1 {
+			s, wantEffects = afterCall, 2
+		}
 		var errs []error
 		effects := 0
 		r := runWith(t, func(w *World) error {
@@ -43,7 +47,7 @@ func TestCrash(t *testing.T) {
 			})
 			w.Wait()
 			return nil
-		}, at(crash, s, "write"))
+		}, fault{kind: crash, only: point{s, "write"}, details: details})
 
 		require.Empty(t, r.failure)
 		require.Equal(t, []error{ErrCrashed, ErrCrashed, nil, nil}, errs)
@@ -265,6 +269,22 @@ func TestOvertakeEndsAfterTheHoldersOwnKey(t *testing.T) {
 	}, at(overtake, beforeCall, "p0"))
 	require.Equal(t, 1, r.overtaken)
 	require.Regexp(t, `(?s)"mine" expires.*p2 is granted "mine".*p0 resumes.*p2 calls`, r.timeline.String())
+}
+
+// Otherwise the scheduler, and not the seed, would decide which caller goes first.
+func TestRequestsThatEndTogetherReturnApart(t *testing.T) {
+	r := runWith(t, func(w *World) error {
+		p, ends := w.NewProcess("p", defaults), make(chan time.Time)
+		p.Acquire(w.Context(), "key", brief)
+		ctx, cancel := context.WithTimeout(w.Context(), 100*ms)
+		defer cancel()
+		for range 2 {
+			go func() { p.Acquire(ctx, "key", brief); ends <- time.Now() }()
+		}
+		require.NotEqual(w, <-ends, <-ends)
+		return nil
+	})
+	require.Empty(t, r.failure)
 }
 
 func TestLogLinesJoinTheTimeline(t *testing.T) {
