@@ -107,7 +107,7 @@ func (w *World) checkStarted() error {
 // failAtLimit fails the run with the places at which its goroutines wait. w.mu must be held.
 func (w *World) failAtLimit() {
 	w.mu.Unlock()
-	time.Sleep(1) // The goroutines that woke with this one block again.
+	time.Sleep(time.Nanosecond) // The goroutines that woke with this one block again.
 	places := describe(goroutinesOf(currentGoroutine().bubble, allGoroutines()))
 	w.mu.Lock()
 	w.fail(fmt.Sprintf("the program is still running after %v without a fault:\n%s"+
