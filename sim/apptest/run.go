@@ -94,11 +94,11 @@ func (w *World) live(ctx context.Context, t *testing.T, program func(*World) err
 	w.drain()
 }
 
-// checkStarted returns an error if no time has passed since the last call to Go, so that its process has not begun.
+// checkStarted returns an error if no time has passed since the first call to Go, so that no main has begun.
 func (w *World) checkStarted() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if time.Now().Equal(w.lastGo) {
+	if time.Now().Equal(w.firstGo) {
 		return errors.New("the program returned before its processes began; call World.Wait, or sleep while they run")
 	}
 	return nil

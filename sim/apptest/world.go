@@ -37,7 +37,7 @@ type World struct {
 	starts     map[string]int   // number of processes with each name
 	grants     map[uint64]grant // the locks that the service regards as held, by token
 	lease      time.Duration    // the longest so far
-	lastGo     time.Time        // when Go was last called
+	firstGo    time.Time        // when Go was first called
 	lastTurn   time.Time        // see Process.wait
 	unfinished int              // calls to Go whose main has not returned without a crash
 	goroutines int              // running goroutines that spawn started
@@ -61,7 +61,7 @@ func (w *World) Go(name string, o client.Options, main func(ctx context.Context,
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.unfinished++
-	w.lastGo = time.Now()
+	w.firstGo = cmp.Or(w.firstGo, time.Now())
 	w.start(name, o, main)
 }
 

@@ -124,6 +124,18 @@ func TestForgottenWaitFails(t *testing.T) {
 	require.Contains(t, r.failure, "returned before its processes began")
 }
 
+// A scheduler may start one more job just as the program ends.
+func TestLastProcessNeedNotBegin(t *testing.T) {
+	r := runWith(t, func(w *World) error {
+		for range 3 {
+			time.Sleep(time.Minute)
+			w.Go("job", defaults, func(context.Context, *Process) error { return nil })
+		}
+		return nil
+	})
+	require.Empty(t, r.failure)
+}
+
 // A program that is only ever killed need not watch its context.
 func TestEndlessRetriesEndWithTheRun(t *testing.T) {
 	var bubble string
