@@ -47,12 +47,14 @@ func Run(t *testing.T, o Options, program func(*World) error) {
 	}
 
 	var total tally
+	var lastPassed *uint64
 	for i := range cmp.Or(o.Seeds, seedsDefault) {
 		s := subject{options: o, seed: o.First + i, program: program, showsAll: isSelected && testing.Verbose()}
 		passed := t.Run(fmt.Sprint("seed=", s.seed), func(sub *testing.T) {
 			sub.Helper()
 			s.t = sub
-			total.add(s.test(t, total.seeds > 0))
+			total.add(s.test(t, lastPassed))
+			lastPassed = &s.seed
 		})
 		if !passed {
 			return

@@ -13,9 +13,9 @@ import (
 // repeats is how often a failing seed runs again, to tell how reliably it fails.
 const repeats = 10
 
-// test runs the seed, and explains any failure in s.t, which is a subtest of parent. followsPass tells whether an
-// earlier seed has run.
-func (s subject) test(parent *testing.T, followsPass bool) result {
+// test runs the seed, and explains any failure in s.t, which is a subtest of parent. lastPassed is the latest seed
+// that passed, or nil.
+func (s subject) test(parent *testing.T, lastPassed *uint64) result {
 	s.t.Helper()
 	hadFailed := parent.Failed()
 	r := s.runSeed()
@@ -29,7 +29,7 @@ func (s subject) test(parent *testing.T, followsPass bool) result {
 	case r.isStuck:
 		s.fail(r.failure, s.command(false))
 	case r.failure != "":
-		s.explain(r, followsPass)
+		s.explain(r, lastPassed)
 	case r.isSkipped:
 		s.t.SkipNow()
 	case s.showsAll:
@@ -39,11 +39,11 @@ func (s subject) test(parent *testing.T, followsPass bool) result {
 }
 
 // explain repeats and shrinks the failing run r, and reports it.
-func (s subject) explain(r result, followsPass bool) {
+func (s subject) explain(r result, lastPassed *uint64) {
 	s.t.Helper()
 	again := 0
 	for range repeats {
-		if s.runSeed().failure != "" {
+		if s.fails(s.seed) {
 			again++
 		}
 	}
@@ -56,17 +56,21 @@ func (s subject) explain(r result, followsPass bool) {
 	summary += fmt.Sprintf("; the seed failed again in %d of %d runs", again, repeats)
 
 	var advice string
-	previous := s
-	previous.seed--
 	switch {
 	case again < repeats:
 		advice = "a seed does not fix map order, the program's own randomness, or the order of goroutines in an instant"
-	case followsPass && previous.runSeed().failure != "":
-		advice = fmt.Sprintf("seed %d passed, but fails now too; create all state inside the program", previous.seed)
+	case lastPassed != nil && s.fails(*lastPassed):
+		advice = fmt.Sprintf("seed %d passed, but fails now too; create all state inside the program", *lastPassed)
 	case slices.ContainsFunc(shrunk.injected, func(f fault) bool { return kinds[f.kind].stalls }):
 		advice = "if your store cannot fence, set Options.NoPauses"
 	}
 	s.fail(shrunk.failure, summary, advice, s.timeline(shrunk), s.command(again < repeats))
+}
+
+// fails runs the program with the given seed, and reports whether it fails.
+func (s subject) fails(seed uint64) bool {
+	s.seed = seed
+	return s.runSeed().failure != ""
 }
 
 // fail fails the seed's subtest with the given paragraphs, of which some may be empty.

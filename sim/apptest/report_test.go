@@ -98,6 +98,15 @@ func TestSharedStateIsNoticed(t *testing.T) {
 	require.Contains(t, output, "seed 1 passed, but fails now too")
 }
 
+func TestAdviceNamesNoSeedThatDidNotRun(t *testing.T) {
+	output, passed := inChild(t, func() {
+		Run(t, Options{}, func(w *World) error { require.Zero(w, w.seed); return nil })
+	}, "-test.skip", t.Name()+"/seed=1$")
+	require.False(t, passed)
+	require.Contains(t, output, "seed=2")
+	require.NotContains(t, output, "fails now too")
+}
+
 func TestSkip(t *testing.T) {
 	skip := func(w *World) error { w.Skip(); return nil }
 	output, passed := inChild(t, func() { Run(t, Options{Seeds: 1}, skip) }, "-test.v")
