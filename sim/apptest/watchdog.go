@@ -53,6 +53,12 @@ func watch(bubble string, done <-chan struct{}) string {
 	}
 }
 
-func (g goroutine) isRunning() bool   { return g.state == "running" || g.state == "runnable" }
+// isRunning reports whether g will go on by itself. A stack dump omits the garbage collector's own goroutines, so one
+// that waits for the collector counts too.
+func (g goroutine) isRunning() bool {
+	state := strings.TrimSuffix(g.state, " (scan)")
+	return state == "running" || state == "runnable" || state == "preempted" || strings.HasPrefix(state, "GC assist")
+}
+
 func (g goroutine) isDurable() bool   { return strings.HasSuffix(g.state, "(durable)") }
 func (g goroutine) awaitsMutex() bool { return strings.Contains(g.state, "Mutex.") }
