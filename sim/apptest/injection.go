@@ -70,11 +70,12 @@ func (in injection) length() time.Duration {
 	return in.upTo(100 * time.Millisecond << in.random.IntN(10))
 }
 
-// announce adds a fault's beginning to the timeline, and conclude its end.
+// announce adds a fault's beginning to the timeline.
 func (in injection) announce(format string, args ...any) {
 	in.note(in.event(faultLine), "fault: "+fmt.Sprintf(format, args...))
 }
 
+// conclude adds a fault's end to the timeline.
 func (in injection) conclude(format string, args ...any) {
 	in.note(in.event(repairLine), fmt.Sprintf(format, args...))
 }
@@ -159,7 +160,7 @@ func (in injection) partition() {
 		p.isPartitioned, p.hasLinkFault = false, false
 		switch {
 		case link == nil:
-		case in.options.NoPauses || p.hasCrashed() || in.random.IntN(2) == 0: // The link could deliver a late grant.
+		case in.options.NoPauses || p.hasCrashed() || in.random.IntN(2) == 0: // Resuming can deliver a late grant.
 			link.Reset()
 		default:
 			link.Hold(false, false)
@@ -167,7 +168,7 @@ func (in injection) partition() {
 	})
 }
 
-// unlocked calls one of the server's methods.
+// unlocked runs f without World.mu, as the server's methods require.
 func (in injection) unlocked(f func()) {
 	in.mu.Unlock()
 	defer in.mu.Lock()

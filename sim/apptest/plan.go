@@ -56,11 +56,12 @@ func newPlanner(seed uint64, noPauses bool) *planner {
 	return &planner{random: r, kinds: chooseKinds(r, noPauses), gap: 2 << r.IntN(5), visits: map[point]int{}}
 }
 
-// draw decides whether a fault is due at a point, which is the given step, and if so draws its kind and details.
+// draw decides whether a fault is due when the run reaches a point at the given step. If so, it draws the fault's kind
+// and details.
 //
-// Faults get rarer as a run goes on, so that a long run has few more than a short one, and a program that needs peace
-// to finish eventually has it. Each point ages by its own visits, so that a thousand polls do not use up the faults of
-// the job that follows them.
+// Faults get rarer as a run goes on. That keeps their number small in a long run, and lets a program finish even if
+// every fault makes it start again. Each point ages by its own visits, so that a thousand polls do not use up the
+// faults of the job that follows them.
 func (p *planner) draw(at point, step int) (_ fault, isDue bool) {
 	p.visits[at]++
 	age := p.visits[at] * len(p.visits) // the step at which a typical point has this many visits

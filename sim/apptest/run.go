@@ -15,11 +15,12 @@ import (
 	"ticketing/client/clienttest"
 )
 
-// runSeed runs the program under the seed's own faults, and run under the given ones.
+// runSeed runs the program under the seed's own faults.
 func (s subject) runSeed() result {
 	return s.runUnder(nemesis{planner: newPlanner(s.seed, s.options.NoPauses)})
 }
 
+// run runs the program under the given faults, which must be ordered by step.
 func (s subject) run(faults []fault) result {
 	return s.runUnder(nemesis{pending: slices.Clone(faults)})
 }

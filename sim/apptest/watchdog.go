@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// The watchdog samples the goroutines at this interval of real time. It judges by their states and not by the time that
-// has passed, because the machine may be slow, or a debugger may have stopped the process.
+// The watchdog samples the goroutines at this interval of real time. It goes by their states and not by the elapsed
+// time, because the machine may be slow, or a debugger may have stopped the process.
 var sampleInterval = 500 * time.Millisecond
 
-// How many equal samples in a row show that the clock has stopped for good. Real I/O gets longer, since it may be slow.
+// How many equal samples in a row show that the clock has stopped. Real I/O gets longer, because it may be slow.
 const (
 	samplesForMutex = 3
 	samplesForOther = 10
