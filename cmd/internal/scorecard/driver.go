@@ -33,9 +33,11 @@ type driver struct {
 	problems  []string // failures that prevent the page from being written
 }
 
-// A defect describes a known client bug and the replay file that reproduces it.
+// A defect describes a known bug and the replay file that reproduces it in one client. Defects with the same name have
+// the same title and text.
 type defect struct {
 	Name, Title, Text string
+	Driver            string
 	Replay            *replay.File
 	Command           string // shell command that replays the defect
 }
@@ -74,9 +76,9 @@ func load(dir string) (*driver, error) {
 		return nil, err
 	}
 
-	names, err := filepath.Glob(path.Join(dir, "defects", "*.md"))
+	names, err := filepath.Glob(path.Join(dir, "defects", "*.replay"))
 	for _, name := range names {
-		found, err := loadDefect(strings.TrimSuffix(name, ".md"))
+		found, err := loadDefect(d.Name, name)
 		if err != nil {
 			return nil, err
 		}
@@ -85,23 +87,25 @@ func load(dir string) (*driver, error) {
 	return d, err
 }
 
-// loadDefect reads stem.md and stem.replay.
-func loadDefect(stem string) (defect, error) {
-	text, err := os.ReadFile(stem + ".md")
+// loadDefect reads a driver's replay file and the description with the same name in defectsDir.
+func loadDefect(driver, replayFile string) (defect, error) {
+	name := strings.TrimSuffix(filepath.Base(replayFile), ".replay")
+	text, err := os.ReadFile(path.Join(defectsDir, name+".md"))
 	if err != nil {
 		return defect{}, err
 	}
-	file, err := replay.Load(stem + ".replay")
+	file, err := replay.Load(replayFile)
 	if err != nil {
 		return defect{}, err
 	}
 	title, body, _ := strings.Cut(string(text), "\n")
 	return defect{
-		Name:    filepath.Base(stem),
+		Name:    name,
 		Title:   strings.TrimPrefix(title, "# "),
 		Text:    strings.TrimSpace(body),
+		Driver:  driver,
 		Replay:  file,
-		Command: report.ReplayCommand(stem+".replay", file.Spec),
+		Command: report.ReplayCommand(replayFile, file.Spec),
 	}, nil
 }
 

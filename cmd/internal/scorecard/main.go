@@ -8,8 +8,10 @@
 //	build, run            scripts that build and start the driver
 //	about.md              a short description of the client
 //	known.txt             violations that have been investigated; see spec.Known
-//	defects/NAME.md       a defect's title, symptom, cause, server assumptions and real-time reproduction
-//	defects/NAME.replay   a shrunk run that reproduces the defect
+//	defects/NAME.replay   a shrunk run that reproduces a defect
+//
+// Clients can share a defect, so each defect is described once, in sim/drivers/defects/NAME.md. That file gives its
+// title, symptom, cause, server assumptions and real-time reproduction.
 //
 // If a sweep finds a new failure or a replay file no longer reproduces its defect, scorecard writes nothing and exits
 // with status 1. If a client cannot be tested or benchmarked, the status is 2.
@@ -33,6 +35,7 @@ import (
 
 const (
 	driversDir = "sim/drivers"
+	defectsDir = driversDir + "/defects"
 	pageFile   = driversDir + "/SCORECARD.md"
 	chartFile  = driversDir + "/availability.svg"
 	seeds      = 300 // seeds to sweep per driver
@@ -73,7 +76,7 @@ func run(ctx context.Context, check bool) (problems []string, err error) {
 	}
 	var drivers []*driver
 	for _, entry := range entries {
-		if !entry.IsDir() || entry.Name() == "examples" {
+		if !entry.IsDir() || entry.Name() == "examples" || entry.Name() == path.Base(defectsDir) {
 			continue
 		}
 		fmt.Fprintln(os.Stderr, "testing", entry.Name())

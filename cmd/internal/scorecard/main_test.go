@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -135,18 +136,30 @@ func TestVerdictOfOneSeedMayChange(t *testing.T) {
 	require.NotEmpty(t, compare([]byte("| **broken** <sub>11 of 21</sub> |\n"), []byte("| held <sub>21</sub> |\n")))
 }
 
-func TestPageHasEveryDefect(t *testing.T) {
+// The end of the page depends only on files in the repository, so it can be checked without the vendor's clients.
+func TestPageDescribesEveryDefectOnce(t *testing.T) {
 	t.Chdir("../../..")
-	page, err := os.ReadFile(pageFile)
-	require.NoError(t, err)
 	scripts, err := filepath.Glob(driversDir + "/*/run")
 	require.NoError(t, err)
 	require.NotEmpty(t, scripts)
+	var drivers []*driver
 	for _, script := range scripts {
-		d, err := load(filepath.Dir(script))
+		d, err := load(filepath.ToSlash(filepath.Dir(script)))
 		require.NoError(t, err)
-		for _, x := range d.Defects {
-			require.True(t, bytes.Contains(page, []byte(x.Text)), "%s changed: go run ./cmd/internal/scorecard", x.Name)
-		}
+		d.Sweep = new(sweep.Total)
+		drivers = append(drivers, d)
 	}
+
+	want, err := render(drivers, []benchmark{ours, theirs})
+	require.NoError(t, err)
+	page, err := os.ReadFile(pageFile)
+	require.NoError(t, err)
+	heading := "\n## " + drivers[0].Name + "\n"
+	_, wantEnd, _ := strings.Cut(string(want), heading)
+	_, end, _ := strings.Cut(string(page), heading)
+	require.Equal(t, wantEnd, end, "run .ci/regenerate scorecard")
+
+	descriptions, err := filepath.Glob(defectsDir + "/*.md")
+	require.NoError(t, err)
+	require.Equal(t, len(descriptions), strings.Count(end, "\n### "), "each description needs a replay file")
 }

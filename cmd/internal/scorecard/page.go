@@ -27,10 +27,25 @@ var pageTemplate = template.Must(template.New("page").Parse(pageText))
 func render(drivers []*driver, clients []benchmark) ([]byte, error) {
 	var b bytes.Buffer
 	err := pageTemplate.Execute(&b, map[string]any{
-		"Drivers": drivers, "Rules": rule.Contract, "Seeds": seeds,
+		"Drivers": drivers, "Defects": groupDefects(drivers), "Rules": rule.Contract, "Seeds": seeds,
 		"Clients": clients, "Core": clients[0], "Others": clients[1:],
 	})
 	return b.Bytes(), err
+}
+
+// groupDefects groups the drivers' defects by name, in the order in which the names first occur.
+func groupDefects(drivers []*driver) (groups [][]defect) {
+	for _, d := range drivers {
+		for _, x := range d.Defects {
+			i := slices.IndexFunc(groups, func(group []defect) bool { return group[0].Name == x.Name })
+			if i < 0 {
+				groups = append(groups, []defect{x})
+			} else {
+				groups[i] = append(groups[i], x)
+			}
+		}
+	}
+	return groups
 }
 
 // smallPrint matches the seed counts, which vary with almost any change to the simulator.
