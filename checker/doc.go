@@ -36,9 +36,9 @@
 //   - The linear pass answers the same question without searching or using the model. It produces every [Violation],
 //     including the property and evidence.
 //
-// Porcupine thus serves as a cross-check: if the two algorithms disagree about a key, the verdict is [InternalError].
-// If Porcupine exhausts its budget, violations found by the linear pass are still reported, but an otherwise passing
-// history is [Unknown].
+// Neither algorithm overrules the other: if they disagree about a key, the verdict is [InternalError]. No history
+// passes unless Porcupine accepts it, so if Porcupine exhausts its budget, an otherwise passing history is [Unknown].
+// Violations found by the linear pass are still reported then.
 //
 // Only the linear pass checks that tokens are unique and increasing across keys, because Porcupine sees one key at a
 // time.
