@@ -57,8 +57,7 @@ func (b benchmark) Table() (string, error) {
 }
 
 // aheadBelow is the threshold for marking another client as "ahead", as a fraction of our own client's failure rate.
-// The margin is wide because the benchmark is noisy: across five sets of eight seeds, our own rate fell as low as 58%
-// of the baseline by chance alone.
+// The margin is wide because failures are rare, so a rate measured over eight seeds is noisy.
 const aheadBelow = 0.5
 
 // Against returns the table cell that compares b with our client during outage i.
