@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -130,7 +131,7 @@ const interruptedFile = "interrupted"
 // unless how is "exit-once". The next step after the first failure, in any process, sends SIGTERM to the sweep and
 // waits until it has noticed.
 func failThenStall(how, input string) {
-	if fatalInput == nil && stepsTaken.Add(1) == 50_000 {
+	if fatalInput == nil && stepsTaken.Add(1) >= 50_000 && !isDiscarded() {
 		fatalInput = []byte(input)
 		_ = os.WriteFile("failed", fatalInput, 0o666)
 	} else if fatalInput != nil && !exists("stalled") {
@@ -149,6 +150,10 @@ func failThenStall(how, input string) {
 	}
 	panic("worn out")
 }
+
+// isDiscarded reports whether the current step belongs to no run. After the determinism check copies a cluster, it
+// steps the original only to overwrite its memory, and ignores what happens to it.
+func isDiscarded() bool { return bytes.Contains(debug.Stack(), []byte("continueOnCopy")) }
 
 // kept makes an allocation escape to the heap.
 var kept []byte
