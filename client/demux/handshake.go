@@ -47,6 +47,7 @@ func (m *Machine) handleCheckReply(c *conn) {
 		m.count(probeHandshakeBeforeWrote)
 	}
 
+	m.noteHandshake(c)
 	c.phase = ready
 	c.handshakeDone = true
 	c.checkBy = Never
@@ -85,7 +86,8 @@ func (m *Machine) prove(c *conn) {
 	c.proven = true
 	m.cursor = c.addr
 	m.failures = [numClasses]uint8{}
-	m.dialDoublings, m.hintDoublings = 0, 0
+	m.dialDoublings, m.keptDoublings = 0, 0
+	m.hadSlowHandshake, c.slowHandshake = false, false
 	m.postponeHeartbeat(c)
 	m.postponeFailover(c)
 
