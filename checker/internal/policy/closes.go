@@ -106,7 +106,7 @@ func checkClose(v View, k *Checks) {
 	case v.Shutdown.Called:
 		checkDrained(v, k)
 	case k.graces.latestCertain() != nil:
-		v.FailAll(rule.CancelGrace, rule.Causes.Set(), k.graces.latestCertain().cancel, "%s", k.graces.text(v))
+		k.graces.failClose(v, user)
 	case !isInUse(v, &k.grants.releases):
 	case v.Input.Conn == conn.ID:
 		v.Fail(rule.Causes, v.Input.EventRef, "%v does not justify closing the connection, and %s",

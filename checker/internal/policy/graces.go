@@ -154,7 +154,31 @@ func (k *graces) text(v View) string {
 			v.Ago(k.unused.maySince), unusedLimitText(v))
 	}
 	return fmt.Sprintf("the core closes for cancelled acquires only once they have been its only requests for %s, "+
-		"or have piled up; the number that is unanswered is %d", unusedLimitText(v), len(k.open))
+		"or have piled up; their number is %d", unusedLimitText(v), len(k.open))
+}
+
+// failClose reports that the core closes its connection before either wait is over. Unless cancelled acquires have
+// piled up, the report begins with any other request or call that needs the connection. user may be nil.
+func (k *graces) failClose(v View, user *facts.Call) {
+	related := k.latestCertain().cancel
+	f := check.NewFailure(v.Event, rule.CancelGrace.String(), related.Kind, k.text(v))
+	f.Rules = rule.Causes.Set()
+
+	other := facts.First(v.Requests, func(req *facts.Request) bool {
+		isCancelled := slices.ContainsFunc(k.open, func(g grace) bool { return g.MatchKey == req.MatchKey })
+		return req.Conn == v.Conn.ID && !req.IsLeaderCheck() && !isCancelled
+	})
+	switch {
+	case k.pause.may:
+	case other != nil:
+		related = other.Frame
+		f.Notes = slices.Insert(f.Notes, 0, fmt.Sprintf("%q is not cancelled, and still awaits its reply",
+			v.EventOf(&other.Frame).Label()))
+	case user != nil:
+		f.Call = user.Op
+		f.Notes = slices.Insert(f.Notes, 0, "the "+v.CallText(user)+" needs the connection")
+	}
+	v.Report(rule.CancelGrace, f, related)
 }
 
 func unusedLimitText(v View) string {
