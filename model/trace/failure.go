@@ -46,6 +46,9 @@ type Failure struct {
 	// from the original run, then one from the rerun. If either run had already ended, there is only one event.
 	Differing []Event `json:"-"`
 
+	// About is set if a check inside the client found the failure, and knows which call it concerns.
+	About *Subject `json:"about,omitempty"`
+
 	// Notes holds human-readable explanations, one line each.
 	Notes []string `json:"notes,omitempty"`
 	// Site distinguishes failures of the same property when there is no Event. For example, it may name the function
@@ -58,6 +61,14 @@ type Failure struct {
 	OutOfMemory bool `json:"-"`
 	// QuotesLog is true if the notes include the tail of the failing client's log.
 	QuotesLog bool `json:"-"`
+}
+
+// A Subject identifies a call of the client in [Failure.Clients], so that a report can name and mark it.
+type Subject struct {
+	Op OpID `json:"op,omitempty"` // a call in progress, or 0
+	// Token, if not 0, selects the acquire that returned this token. It remains valid after Op has been reused.
+	Token  uint64 `json:"token,omitempty"`
+	Method string `json:"method,omitempty"` // the call's name in the client's API, such as "Client.Do"; may be empty
 }
 
 // Evidence renders the failure as lines of text.

@@ -18,7 +18,7 @@ import (
 
 // An acquire is one of the workload's acquires. If it uses a Retry, it may consist of several attempts.
 type acquire struct {
-	*process
+	*call
 	ctx     context.Context
 	base    *callContext // ctx without the spans
 	key     string
@@ -46,18 +46,22 @@ const (
 	numMethods
 )
 
+var methodNames = [numMethods]string{"Client.Acquire", "Retry.Acquire", "Client.Do", "Retry.Do"}
+
 // acquire takes a lock with a randomly chosen method and checks the result.
 func (p *process) acquire(ctx context.Context, key string, wait, lease time.Duration) (guest.Grant, trace.Outcome) {
 	p.secretUnique = p.secretUnique && !strings.Contains(key, p.env.Secret)
 	p.maybeCheckStats()
 
-	a := &acquire{process: p, key: key, options: p.drawDurations(wait, lease), called: time.Now()}
+	c := &call{process: p}
+	a := &acquire{call: c, key: key, options: p.drawDurations(wait, lease), called: time.Now()}
 	a.attempts.began = a.called
 	a.method = method(p.env.Choose("method", int(numMethods)))
+	c.subject = trace.Subject{Op: guest.OpOf(ctx), Method: methodNames[a.method]}
 	a.retry = a.drawRetry()
 	a.span = span{key: key, onBegin: a.attemptBegan, onEnd: a.attemptEnded}
 	a.base = p.drawContext(ctx)
-	g := &grant{process: p, doSpan: span{key: key}, doContext: a.base}
+	g := &grant{call: c, doSpan: span{key: key}, doContext: a.base}
 	a.ctx = g.doSpan.attach(a.span.attach(a.base, "acquire"), "release")
 	if !wire03.ValidKey([]byte(key)) || max(wait, lease) > durationMax {
 		a.checkRefusal()
@@ -76,8 +80,8 @@ func (p *process) acquire(ctx context.Context, key string, wait, lease time.Dura
 	}
 	outcome := trace.TimedOut
 	if err != nil {
-		outcome = p.checkError(a.ctx, "acquire", key, err)
-		p.checkReason(a.ctx, err, a.result, wasDone)
+		outcome = a.checkError(a.ctx, "acquire", key, err)
+		a.checkReason(a.ctx, err, a.result, wasDone)
 	}
 	a.checkResult(outcome, nil)
 	return guest.Grant{}, outcome

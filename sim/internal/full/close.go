@@ -53,7 +53,7 @@ func (p *process) close() {
 
 	err := p.closeWith(context.Background())
 	if p.monitor.opened && p.logged && p.records == 0 {
-		p.fail("Options.Logger gets no record of a connection")
+		fail(p.env, adapter.PropertyReports, "Options.Logger gets no record of a connection")
 	}
 	if s := p.checkStats(); s.Acquires+s.Releases+s.Orphans+s.Connections > 0 {
 		fail(p.env, adapter.PropertyCloseLeak, "the client is not empty after Close", s)
@@ -63,7 +63,7 @@ func (p *process) close() {
 	end()
 	again := p.client.Close(done)
 	if (again == nil) != (err == nil) || errors.Is(again, context.Canceled) {
-		p.fail("Close returns another result after the shutdown is complete", err, again)
+		failAbout(p.env, closing, "Close returns another result after the shutdown is complete", err, again)
 	}
 }
 
@@ -102,7 +102,7 @@ func (p *process) limitClose() (stop func()) {
 		default:
 			f := newFailure(adapter.PropertyReports, "Close takes longer than CloseGrace or its deadline allows",
 				fmt.Sprintf("it was called %v ago, and may wait for %v", time.Since(p.closeCalled), p.closeWait))
-			f.Omission = true
+			f.Omission, f.About = true, &closing
 			p.env.Fail(f)
 		}
 	})
@@ -116,7 +116,7 @@ func (p *process) limitClose() (stop func()) {
 func (p *process) closeWith(ctx context.Context) error {
 	// Several calls to Close can overlap, so number them to identify each one in failure reports.
 	p.closes++
-	which := p.closes
+	which, c := p.closes, call{p, closing}
 	wasDone := isOver(ctx) // Close must then ignore ctx.
 	isLate := p.expectBy(ctx)
 	p.monitor.shutdown.callers = append(p.monitor.shutdown.callers, closeCaller{ctx, wasDone})
@@ -124,12 +124,12 @@ func (p *process) closeWith(ctx context.Context) error {
 	deadline, ok := ctx.Deadline()
 	mayHaveBeenDone := ok && p.wasDelayedSince(deadline) // A preemption can delay Close's look at ctx.
 	if isLate() && !wasDone && !mayHaveBeenDone {
-		p.fail("Close keeps waiting after its context is done", which)
+		c.fail("Close keeps waiting after its context is done", which)
 	}
 	if wasDone || ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
-		p.checkShutdown(which, err)
+		c.checkShutdown(which, err)
 	} else {
-		p.checkContextError(ctx, err)
+		c.checkContextError(ctx, err)
 	}
 
 	s := span{key: "key"}
@@ -142,18 +142,18 @@ func (p *process) closeWith(ctx context.Context) error {
 }
 
 // checkShutdown checks the result of a call to Close that claims that the shutdown is complete.
-func (p *process) checkShutdown(which closeCall, err error) {
+func (c *call) checkShutdown(which closeCall, err error) {
 	switch {
 	case err != nil && !errors.Is(err, client.ErrUnreleased):
-		p.fail("Close returns an error that matches neither ErrUnreleased nor the error of its context", which, err)
-	case err == nil && p.monitor.shutdown.abandoned:
-		p.fail("Close does not say that a release was left undone", which)
-	case err != nil && !p.monitor.shutdown.abandoned:
-		p.fail("Close reports a release as undone, although none is", which, err)
-	case p.isBodyRunning() && (err == nil || time.Since(p.closeCalled) < p.core.CloseGrace):
-		p.fail("Close neither waits for the function of a Do nor reports it", which, err)
+		c.fail("Close returns an error that matches neither ErrUnreleased nor the error of its context", which, err)
+	case err == nil && c.monitor.shutdown.abandoned:
+		c.fail("Close does not say that a release was left undone", which)
+	case err != nil && !c.monitor.shutdown.abandoned:
+		c.fail("Close reports a release as undone, although none is", which, err)
+	case c.isBodyRunning() && (err == nil || time.Since(c.closeCalled) < c.core.CloseGrace):
+		c.fail("Close neither waits for the function of a Do nor reports it", which, err)
 	}
-	p.monitor.closed(which)
+	c.monitor.closed(which)
 }
 
 // isBodyRunning reports whether any Do callback is still running and holding its lock. A running callback does not

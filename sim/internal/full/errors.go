@@ -31,12 +31,12 @@ var reasons = []error{
 
 // checkError verifies that err is a well-formed error for a call with the given operation and key. It reports the cause
 // to the simulator and returns the outcome.
-func (p *process) checkError(ctx context.Context, op, key string, err error) trace.Outcome {
+func (c *call) checkError(ctx context.Context, op, key string, err error) trace.Outcome {
 	text := err.Error()
-	p.Write([]byte(text))
+	c.Write([]byte(text))
 	e, ok := errors.AsType[*client.Error](err)
 	if !ok {
-		p.fail("a valid call returns an error that is not an Error", err)
+		c.fail("a valid call returns an error that is not an Error", err)
 		return trace.Failed
 	}
 
@@ -50,15 +50,15 @@ func (p *process) checkError(ctx context.Context, op, key string, err error) tra
 	hasReason := slices.Contains(reasons, e.Reason) && errors.Is(err, e.Reason)
 	switch needsReason := outcome == trace.NotSent || outcome == trace.Indeterminate; {
 	case matches != 1 || !errors.Is(err, e.Outcome):
-		p.fail("an error does not match exactly one outcome", err)
+		c.fail("an error does not match exactly one outcome", err)
 	case e.Op != op || e.Key != key:
-		p.fail("an error names another call", op, key, err)
+		c.fail("an error names another call", op, key, err)
 	case needsReason && !hasReason, !needsReason && e.Reason != nil:
-		p.fail("an error's Reason does not fit its Outcome", err, e.Reason)
-	case e.Addr != "" && !slices.Contains(p.env.Addrs, e.Addr):
-		p.fail("an error names an address that is not configured", err, e.Addr)
+		c.fail("an error's Reason does not fit its Outcome", err, e.Reason)
+	case e.Addr != "" && !slices.Contains(c.env.Addrs, e.Addr):
+		c.fail("an error names an address that is not configured", err, e.Addr)
 	case strings.Contains(text, "\n"):
-		p.fail("an error's message has more than one line", strings.ReplaceAll(text, "\n", `\n`))
+		c.fail("an error's message has more than one line", strings.ReplaceAll(text, "\n", `\n`))
 	}
 	guest.Explain(ctx, causeOf(err))
 	return outcome
@@ -86,18 +86,18 @@ func causeOf(err error) trace.Cause {
 
 // checkReason verifies that an acquire's error matches every reason for which the core failed it. wasDone is true if
 // ctx was done before the call.
-func (p *process) checkReason(ctx context.Context, err error, r result, wasDone bool) {
+func (c *call) checkReason(ctx context.Context, err error, r result, wasDone bool) {
 	if !errors.Is(err, client.ErrNotSent) && !errors.Is(err, client.ErrIndeterminate) {
 		return
 	}
 	if wasDone || r.contextDone {
-		p.checkContextError(ctx, err)
+		c.checkContextError(ctx, err)
 	}
 
 	// The context's own timer may not have fired yet.
 	deadline, ok := ctx.Deadline()
 	if ok && !r.at.Before(deadline) && ctx.Err() != context.Canceled && !errors.Is(err, context.DeadlineExceeded) {
-		p.fail("an error at the caller's deadline does not match context.DeadlineExceeded", err)
+		c.fail("an error at the caller's deadline does not match context.DeadlineExceeded", err)
 	}
 
 	// Error.Reason holds only one reason, and Close replaces most others.
@@ -107,22 +107,22 @@ func (p *process) checkReason(ctx context.Context, err error, r result, wasDone 
 		want = client.ErrFull
 	case r.closing:
 		want = client.ErrClosed
-	case r.Cause == demux.CauseRefused && p.closeCalled.IsZero():
+	case r.Cause == demux.CauseRefused && c.closeCalled.IsZero():
 		want = client.ErrAuthFailed
 	case r.Cause == demux.CauseDeadline && ctx.Err() != context.Canceled: // If both race, either is the reason.
 		want = context.DeadlineExceeded
 	}
 	if want != nil && !errors.Is(err, want) {
-		p.fail("an error does not match the reason for which the core failed the call", err, want)
+		c.fail("an error does not match the reason for which the core failed the call", err, want)
 	}
 	if errors.Is(err, client.ErrFull) && r.Cause != demux.CauseFull {
-		p.fail("an error matches ErrFull, but the core was not full", err)
+		c.fail("an error matches ErrFull, but the core was not full", err)
 	}
 }
 
 // checkContextError verifies that err matches the error and the cause of ctx, which is done.
-func (p *process) checkContextError(ctx context.Context, err error) {
+func (c *call) checkContextError(ctx context.Context, err error) {
 	if !errors.Is(err, ctx.Err()) || errors.Is(context.Cause(ctx), errCause) && !errors.Is(err, errCause) {
-		p.fail("an error does not match the error and the cause of its context", err, ctx.Err())
+		c.fail("an error does not match the error and the cause of its context", err, ctx.Err())
 	}
 }

@@ -41,7 +41,7 @@ var bodyEnds = [...]bodyEnd{
 
 // A grant is a lock that the workload may release several times.
 type grant struct {
-	*process
+	*call
 	*client.Grant
 	releases int           // number of releases that the workload has called
 	ending   client.Ending // the result of earlier releases of this grant

@@ -51,7 +51,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 
@@ -172,24 +171,4 @@ func (p *process) Write(text []byte) (int, error) {
 		fail(p.env, adapter.PropertyRedaction, "a log or an error contains the secret", redacted)
 	}
 	return len(text), nil
-}
-
-// newFailure returns a violation of property. problem becomes part of the failure ID, so only details may vary with
-// the seed.
-func newFailure(property, problem string, details ...any) *trace.Failure {
-	notes := []string{problem}
-	for _, d := range details {
-		notes = append(notes, fmt.Sprintf("%+v", d))
-	}
-	return &trace.Failure{Property: property, Site: strconv.Quote(problem), Notes: notes}
-}
-
-// fail reports a violation; see newFailure.
-func fail(env *guest.Env, property, problem string, details ...any) {
-	env.Fail(newFailure(property, problem, details...))
-}
-
-// fail reports that the client's API broke a promise of its documentation; see the function of the same name.
-func (p *process) fail(problem string, details ...any) {
-	fail(p.env, adapter.PropertyReports, problem, details...)
 }

@@ -281,7 +281,7 @@ func (m *monitor) endAcquire(s *step, a *acquire, e *demux.Effect) {
 	a.result = result{Effect: *e, at: time.Now(), contextDone: a.ctx.Err() != nil, closing: s.closing}
 	if e.Outcome == demux.Granted {
 		id := grantID{a.key, e.Token}
-		m.granted[id] = true
+		m.granted[id], a.subject.Token = true, e.Token
 		m.ledger.grant(s, id, e.Lease, a.method == clientDo || a.method == retryDo)
 	}
 }
@@ -289,7 +289,7 @@ func (m *monitor) endAcquire(s *step, a *acquire, e *demux.Effect) {
 // beginRelease records that a release reached the core.
 func (m *monitor) beginRelease(s *step, id grantID) {
 	if reply := m.ledger.replyTo(id); reply != nil {
-		m.fail("a release is sent again after its reply", id, reply.Outcome)
+		m.failRelease(id, "a release is sent again after its reply", reply.Outcome)
 	}
 	m.releases[s.in.Op] = release{id, s.in.Promised}
 	for _, w := range m.watched {
@@ -323,10 +323,16 @@ func (m *monitor) endRelease(s *step, id grantID, e *demux.Effect) {
 		m.ledger.answer(s, id, e)
 	case e.GoesOn(), e.Kind == demux.EffectComplete && e.Op == s.refused:
 	case e.Cause == demux.CauseFull:
-		m.fail("a release is refused for lack of capacity", id)
+		m.failRelease(id, "a release is refused for lack of capacity")
 	default:
 		m.dropRelease(s, id)
 	}
+}
+
+// failRelease reports that the release of a grant broke a promise of the documentation.
+func (m *monitor) failRelease(id grantID, problem string, details ...any) {
+	grant := fmt.Sprintf("the grant is %q with token %d", id.key, id.token)
+	failAbout(m.env, trace.Subject{Token: id.token}, problem, append(details, grant)...)
 }
 
 // endsGrant reports whether a release with outcome o got a reply.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"ticketing/client/demux"
-	"ticketing/sim/adapter"
 )
 
 // A shutdown is what the monitor knows about Close. Its times are on the core's clock.
@@ -59,7 +58,7 @@ func (m *monitor) beginShutdown(s *step) {
 	isSource := func(c closeCaller) bool { return c.mayPass(left, s.in.Deadline != 0) }
 	isStale := time.Now().Equal(m.env.Resumed()) // The I/O loop may have slept since it read its clock.
 	if !slices.ContainsFunc(d.callers, isSource) && (!isStale || s.in.Deadline == 0) {
-		m.fail("the core does not get the deadline of Close's context",
+		m.failClose("the core does not get the deadline of Close's context",
 			fmt.Sprintf("it got a deadline in %v (set: %t)", left, s.in.Deadline != 0))
 	}
 }
@@ -88,7 +87,7 @@ func (m *monitor) checkShutdown(s *step) {
 		until = max(until, m.shutdown.queueEnds)
 	}
 	if m.deadline > until && !mayHaveStopped {
-		m.fail("Close waits for longer than it may", m.sizes,
+		m.failClose("Close waits for longer than it may", m.sizes,
 			fmt.Sprintf("it must stop in %v, but its timer fires in %v",
 				time.Duration(until-s.now), time.Duration(m.deadline-s.now)))
 	}
@@ -118,7 +117,7 @@ func (m *monitor) dropRelease(s *step, id grantID) {
 
 	mayHaveExpired := s.now-m.ledger.lock(id).asked >= demux.Time(m.options.LaneTimeout)
 	if s.closing && s.now < m.shutdown.limit && !mayHaveExpired {
-		m.fail("Close gives up a release too soon", id,
+		m.failRelease(id, "Close gives up a release too soon",
 			fmt.Sprint("time left: ", time.Duration(m.shutdown.limit-s.now)))
 	}
 }
@@ -127,10 +126,10 @@ func (m *monitor) dropRelease(s *step, id grantID) {
 func (m *monitor) checkUnreleased(now demux.Time, n int) {
 	must, may := m.ledger.left(now)
 	if n < len(must) {
-		m.fail("Close reports fewer locks than it gives up on", fmt.Sprintf("it reports %d of %v", n, must))
+		m.failClose("Close reports fewer locks than it gives up on", fmt.Sprintf("it reports %d of %v", n, must))
 	}
 	if n > len(may) && m.ledger.unseenUntil <= now {
-		m.fail("Close reports more locks than it may have left held", fmt.Sprintf("it reports %d of %v", n, may))
+		m.failClose("Close reports more locks than it may have left held", fmt.Sprintf("it reports %d of %v", n, may))
 	}
 }
 
@@ -145,12 +144,12 @@ func (m *monitor) checkWaited(now demux.Time) {
 		}
 	}
 	if now < until {
-		m.fail("Close does not wait long enough for a caller to release its lock",
+		m.failClose("Close does not wait long enough for a caller to release its lock",
 			fmt.Sprintf("it could have waited another %v for %s", time.Duration(until-now), holder))
 	}
 }
 
-// fail reports that the client broke a promise of its documentation.
-func (m *monitor) fail(problem string, details ...any) {
-	fail(m.env, adapter.PropertyReports, problem, details...)
+// failClose reports that Close broke a promise of its documentation.
+func (m *monitor) failClose(problem string, details ...any) {
+	failAbout(m.env, closing, problem, details...)
 }

@@ -6,6 +6,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/client/demux"
+	"ticketing/sim/adapter"
 )
 
 // A statsLog works out what Client.Stats must return, from the steps of the core.
@@ -62,10 +63,10 @@ func (p *process) checkStats() client.Stats {
 		return got == want
 	}
 	if !slices.ContainsFunc(l.recent[from:], matches) {
-		p.fail("Stats returns values that the client never had", got, l.current)
+		fail(p.env, adapter.PropertyReports, "Stats returns values that the client never had", got, l.current)
 	}
 	if least := begun - p.monitor.streamsEnded; got.Connections < least {
-		p.fail("Stats omits a connection that is dialing, open or closing", got,
+		fail(p.env, adapter.PropertyReports, "Stats omits a connection that is dialing, open or closing", got,
 			fmt.Sprint("expected at least ", least))
 	}
 	return got

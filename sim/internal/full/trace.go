@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"ticketing/model/trace"
+	"ticketing/sim/adapter/wasm/guest"
 )
 
 // A span records what the Trace hook is told about the requests of one call.
@@ -42,7 +45,8 @@ func (p *process) drawPanic(s *span) {
 func (p *process) traceRequest(ctx context.Context, op, key string) func(string, error) {
 	s, ok := ctx.Value(spanKey(op)).(*span)
 	if !ok || key != s.key {
-		p.fail("Options.Trace does not get the caller's context, operation and key",
+		failAbout(p.env, trace.Subject{Op: guest.OpOf(ctx)},
+			"Options.Trace does not get the caller's context, operation and key",
 			fmt.Sprintf("it got the operation %q and the key %q; the context is that of such a call: %t", op, key, ok))
 		return nil
 	}
@@ -61,9 +65,9 @@ func (p *process) traceRequest(ctx context.Context, op, key string) func(string,
 }
 
 // checkSpan verifies that the Trace hook saw each of a call's requests end once, the last one with the given outcome.
-func (p *process) checkSpan(s *span, outcome string) {
-	if p.traced && (s.began != s.ended || s.outcome != outcome) {
-		p.fail("Options.Trace is not told how a request ended", fmt.Sprintf(
+func (c *call) checkSpan(s *span, outcome string) {
+	if c.traced && (s.began != s.ended || s.outcome != outcome) {
+		c.fail("Options.Trace is not told how a request ended", fmt.Sprintf(
 			"%d requests for %q began and %d ended, the last as %q; expected %q",
 			s.began, s.key, s.ended, s.outcome, outcome))
 	}

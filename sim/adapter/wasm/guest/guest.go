@@ -88,6 +88,14 @@ func BeginAttempt(ctx context.Context, wait time.Duration) {
 	emit(&adapter.Effect{Kind: adapter.AttemptBegan, Op: result.Op, Wait: uint32(wait.Milliseconds())})
 }
 
+// OpOf returns the ID of the call whose context is ctx or an ancestor of ctx, or 0. See [trace.Subject].
+func OpOf(ctx context.Context) trace.OpID {
+	if result, ok := ctx.Value(resultKey{}).(*adapter.Effect); ok {
+		return result.Op
+	}
+	return 0
+}
+
 // resultKey is the context key for the *adapter.Effect that will report a call's result.
 type resultKey struct{}
 
@@ -173,7 +181,7 @@ func (e *Env) Choose(name string, n int) int {
 	return int(hostChoose(name, int32(n)))
 }
 
-// Fail reports that a check inside the guest failed. It uses the failure's Property, Site and Notes fields, and
+// Fail reports that a check inside the guest failed. It uses the failure's Property, Site, Notes and About fields, and
 // Omission, which adds the goroutines' stacks to the report. The run continues, and later reports with the same
 // Property and Site are ignored. For a "close-leak" violation, Fail adds notes describing the unclosed connections.
 func (e *Env) Fail(f *trace.Failure) {

@@ -30,6 +30,8 @@ func (r *Recorder) explain(res *sim.Result) {
 			subject = r.withRequest(subject, n)
 		}
 		lines = append([]string{subject}, lines[min(1, len(lines)):]...)
+	case f != nil && f.About != nil && len(f.Clients) > 0:
+		t.Evidence, lines = r.subjectEvidence(res)
 	case property.OfHistory(res.Property) && len(r.stamps) > 0:
 		t.Evidence, lines = r.historyEvidence(res)
 	default:
