@@ -22,7 +22,7 @@ func headerOf(p config.Params, a *adapter.Adapter) *trace.Header {
 	}
 	h := p.Header()
 	h.Keys = slices.Clone(h.Keys)
-	h.Parameters = listParameters(p)
+	h.Parameters, h.Conditions = listParameters(p), conditionsOf(&p)
 	if o, ok := p.Tuning.(*demux.Options); ok {
 		h.Options = changedOptions(*o)
 	}
@@ -32,7 +32,7 @@ func headerOf(p config.Params, a *adapter.Adapter) *trace.Header {
 // changedOptions returns the value for [trace.Header.Options]. Shrinking resets an option unless the failure needs it
 // or it shortens the run, so those that remain are a lead.
 func changedOptions(o demux.Options) []string {
-	changed := optionsBeyond(o, scenario.BaselineOptions())
+	changed := optionsBeyond(o, *scenario.Baseline().Tuning.(*demux.Options))
 	// Many runs discard the baseline for the client's defaults, and then only add an identity.
 	if beyondDefaults := optionsBeyond(o, demux.Options{Jitter: o.Jitter}); len(beyondDefaults) < len(changed) {
 		return append([]string{"default options"}, beyondDefaults...)

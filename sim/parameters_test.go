@@ -11,7 +11,7 @@ import (
 )
 
 func TestChangedOptions(t *testing.T) {
-	o := scenario.BaselineOptions()
+	o := *scenario.Baseline().Tuning.(*demux.Options)
 	require.Nil(t, changedOptions(o))
 
 	o.MaxHeld, o.ConnectTimeout, o.Backoff.Own = 1, 250*time.Millisecond, demux.Backoff{Base: 1, Cap: 2}

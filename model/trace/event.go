@@ -210,7 +210,7 @@ type Event struct {
 	Op       OpID  // the call; 0 in a release frame means the client is releasing an orphan
 	Deadline Time  // time until the caller's deadline; 0 means none
 	Valid    Time  // a grant's remaining validity, according to the client; 0 if not reported
-	Recovery uint8 // for recovery-phase acquires, the attempts remaining, including this one; otherwise 0
+	Recovery uint8 // for recovery-phase acquires, the attempts remaining, including this one, up to 255; otherwise 0
 	Outcome  Outcome
 	Cause    Cause
 	Attempts uint8 // how many times the release was sent, at least in part

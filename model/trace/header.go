@@ -10,6 +10,10 @@ type Header struct {
 
 	Parameters []Parameter // all parameters drawn from the seed
 
+	// Conditions lists how the cluster departs from an ideal one, apart from its faults, in phrases such as "client
+	// clocks drift by up to 10%".
+	Conditions []string
+
 	// Options lists our client's options that differ from the simulator's baseline, such as "MaxHeld=1". If it begins
 	// with "default options", it lists those that differ from the client's defaults instead.
 	Options []string

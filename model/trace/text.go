@@ -84,7 +84,7 @@ func (e *Event) callSentence() string {
 		if e.Fault == fault.BadArgument {
 			lock = fmt.Sprintf("key %s (%s)", Quote(e.Word), sizeText(len(e.Word)))
 		}
-		text := fmt.Sprintf("%s calls acquire: %s, wait %d ms, lease %d ms", caller, lock, e.Wait, e.Lease)
+		text := caller + " calls acquire: " + lock + e.CallTermsText()
 		if e.Deadline > 0 {
 			text += ", deadline in " + Span(e.Deadline)
 		}
@@ -479,4 +479,9 @@ func (e *Event) OwnerText() string {
 		return ""
 	}
 	return fmt.Sprint(e.Owner.N)
+}
+
+// CallTermsText returns the part of an [AcquireCalled] event's text that gives the wait and the lease.
+func (e *Event) CallTermsText() string {
+	return fmt.Sprintf(", wait %d ms, lease %d ms", e.Wait, e.Lease)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"slices"
 
 	"ticketing/sim/tool/report/timeline"
 )
@@ -20,7 +21,7 @@ func WriteRun(w io.Writer, t *timeline.Timeline) error {
 	p := page{Title: names[0] + ": " + cmp.Or(run.Title, run.Verdict)}
 
 	err := errors.Join(
-		p.addJSON("names", append(names, run.Options...)),
+		p.addJSON("names", slices.Concat(names, run.Options, run.Conditions)),
 		p.addJSON("summary", append(detailRows(&run.Summary, run.ClientName()), parameterRows(run.Parameters)...)),
 		p.add("timeline", t.WriteJSON),
 		p.addJSON("plot", figures.Plot),

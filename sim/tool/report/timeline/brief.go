@@ -1,10 +1,12 @@
 package timeline
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 )
 
@@ -36,6 +38,8 @@ func (r *Recorder) isRoutine(e *Event) bool {
 		return true
 	case trace.LeaderChanged:
 		return raw.Step == 0 // The cluster's first leader is not a change.
+	case trace.FaultInjected:
+		return r.repeatsNodeFault(e)
 	case trace.FrameSent:
 		return !raw.Assumed
 	case trace.RequestRead:
@@ -46,6 +50,17 @@ func (r *Recorder) isRoutine(e *Event) bool {
 		return raw.LeaderCheck && r.arrivesUnaltered(e) && r.isInHandshake(e)
 	}
 	return false
+}
+
+// repeatsNodeFault reports whether e only reminds the reader, at a dial, of a broken node whose fault is already shown.
+func (r *Recorder) repeatsNodeFault(e *Event) bool {
+	if e.Connection == 0 || !e.raw.Fault.In(fault.BrokenNodes) {
+		return false
+	}
+	n := r.findLast(e.N-1, func(o *trace.Event) bool {
+		return o.Fault == e.raw.Fault && o.Node == e.raw.Node && o.Conn == 0
+	})
+	return n > 0 && r.event(n).Shown
 }
 
 // arrivesUnaltered reports whether the message that e writes or reads is genuine, and reaches its reader.
@@ -87,10 +102,27 @@ func (r *Recorder) setBriefs() {
 				brief.Conn = 0
 			}
 		}
-		if brief.Frame == wire.OpAcquire && (brief.Kind != trace.FrameWritten || r.hasCallersTerms(e)) {
+		isPassedOn := brief.Frame == wire.OpAcquire && brief.Kind == trace.FrameWritten && r.hasCallersTerms(e)
+		if isPassedOn || brief.Frame == wire.OpAcquire && brief.Kind != trace.FrameWritten {
 			brief.Lease = 0 // If Lease is 0, String omits both the lease and the wait.
 		}
-		e.Brief = r.abridge(brief.String())
+		e.Brief = r.abridge(brief.String()) + e.suffix
+		if isPassedOn {
+			r.omitIdleTerms(r.event(r.findCall(e.N, e.raw.Client, e.raw.Op)))
+		}
+	}
+}
+
+var mentionsTerms = regexp.MustCompile(`\b(wait|lease|timed?[- ]out)`)
+
+// omitIdleTerms removes the wait and the lease from the Brief of a call that was written with them, if they cannot
+// matter: the run ends before either can run out, and its failure is not about them.
+func (r *Recorder) omitIdleTerms(call *Event) {
+	run := &r.timeline.Run
+	shortest := trace.Time(min(call.Wait, call.Lease)) * trace.Millisecond
+	isCited := call.IsEvidence || mentionsTerms.MatchString(strings.Join(run.Explanation, " ")+" "+run.Statement)
+	if !isCited && r.now-call.raw.At < shortest {
+		call.Brief = strings.Replace(call.Brief, call.raw.CallTermsText(), "", 1)
 	}
 }
 

@@ -2,6 +2,7 @@ package timeline
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,6 +10,7 @@ import (
 	"ticketing/checker"
 	"ticketing/client/demux"
 	"ticketing/client/wire"
+	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
@@ -67,6 +69,27 @@ func TestBriefOmitsOnlyWhatCanBeInferred(t *testing.T) {
 		`"acquire a, owner 7" on connection 1`)
 	write.Lease = 1000
 	require.Contains(t, passingText(connect[0], call, write), "wait 1 s, lease 1 s")
+}
+
+func TestCallKeepsTheTermsThatMayMatter(t *testing.T) {
+	text := func(end trace.Time, evidence string) string {
+		r := NewRecorder(nil)
+		emit := start(r)
+		emit(&trace.Event{Kind: trace.AcquireCalled, Op: 1, Wait: 400, Lease: 64})
+		emit(&trace.Event{Kind: trace.FrameWritten, Frame: wire.OpAcquire, Op: 1, Conn: 1, Wait: 1000, Lease: 1000})
+		emit(&trace.Event{Kind: trace.ConnClosed, Conn: 1, Step: 1, At: end})
+		return r.Timeline(&sim.Result{Verdict: sim.Violation, Step: 1, Evidence: []string{evidence}}).Text()
+	}
+	require.Contains(t, text(63*trace.Millisecond, "a release is lost"), "calls acquire: lock a\n")
+	require.Contains(t, text(64*trace.Millisecond, "a release is lost"), "lease 64 ms")
+	require.Contains(t, text(0, "the wait is cut short"), "wait 400 ms")
+}
+
+func TestBrokenNodeIsShownOnce(t *testing.T) {
+	breaks := trace.Event{Kind: trace.FaultInjected, Fault: fault.MuteNode, Client: trace.None}
+	reminds := trace.Event{Kind: trace.FaultInjected, Fault: fault.MuteNode, Conn: 1}
+	require.Equal(t, 1, strings.Count(passingText(breaks, connect[0], reminds), "server.mute"))
+	require.Equal(t, 1, strings.Count(passingText(connect[0], reminds), "server.mute"), "as in an excerpt")
 }
 
 // The history lacks a grant that its caller was told did not happen, but the grant is why a later acquire times out.

@@ -40,7 +40,7 @@ type Recorder struct {
 	index      causeIndex
 	lifecycles lifecycleIndex
 	result     sim.Result
-	injected   fault.Set // the faults seen in events; replaces Result.Injected if the run crashes
+	injected   fault.Set // the faults seen in events; a run that is abandoned has no other record of them
 
 	conns   map[connKey]int // indices into timeline.Connections
 	keys    map[int16]bool  // the keys that occur in events
@@ -165,6 +165,9 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 		Clients:   r.header.Clients,
 		Callers:   r.header.Callers,
 
+		Conditions:   r.header.Conditions,
+		FixedOptions: res.Options,
+
 		Summary:    res.Summary,
 		Parameters: r.header.Parameters,
 	}
@@ -183,8 +186,9 @@ func (r *Recorder) Timeline(res *sim.Result) *Timeline {
 	}
 
 	t.Keys = r.header.Keys
-	if t.Result = *res; res.Crashed() { // A crashed worker process cannot report its faults.
-		t.Result.Injected = r.injected
+	t.Result = *res
+	for f := range fault.All {
+		t.Result.Injected[f] = res.Injected[f] || r.injected[f]
 	}
 	t.IsBare = len(t.Events) == 0
 	if res.Verdict != sim.Pass {

@@ -16,8 +16,8 @@ import (
 // RunText returns the account of a run that did not pass: its size, its events, and then its explanation.
 func (t *Timeline) RunText() string { return t.SizeText() + t.Text() + t.ExplanationText() }
 
-// SizeText returns the line that gives the run's size and the faults that occur in it. It returns "" for a failure
-// without events, because such a run may have been abandoned before it reported its faults.
+// SizeText returns the line that gives the run's size, its faults, and its other departures from an ideal cluster. It
+// returns "" for a failure without events, because such a run may have been abandoned before it reported its faults.
 func (t *Timeline) SizeText() string {
 	r := &t.Result
 	if t.IsBare && r.Fails() {
@@ -38,9 +38,12 @@ func (t *Timeline) SizeText() string {
 			names = append(names, f.String())
 		}
 	}
-	faults := "no faults"
+	faults, separator := "no injected faults", ", but "
 	if len(names) > 0 {
-		faults = "faults: " + strings.Join(names, ", ")
+		faults, separator = "faults: "+strings.Join(names, ", "), "; "
+	}
+	if t.Run.Conditions != nil {
+		faults += separator + strings.Join(t.Run.Conditions, ", ")
 	}
 	cluster := display.Plural(t.Run.Nodes, "node") + ", " + display.Plural(t.Run.Clients, "client")
 	if t.Run.Options != nil {

@@ -93,7 +93,9 @@ type Run struct {
 	Callers int    `json:"callers"` // callers per client
 	Locks   []Name `json:"locks"`   // the keys that occur in the run
 
-	Options []string `json:"options,omitempty"` // see trace.Header.Options; empty if the run passed
+	Conditions   []string `json:"conditions,omitempty"`    // see trace.Header.Conditions
+	Options      []string `json:"options,omitempty"`       // see trace.Header.Options; empty if the run passed
+	FixedOptions string   `json:"fixed_options,omitempty"` // Spec.Options, which the field above hides
 
 	Summary    summary.Summary   `json:"summary"`    // what the run tested
 	Parameters []trace.Parameter `json:"parameters"` // randomly chosen run parameters
@@ -145,7 +147,8 @@ type Event struct {
 	Text string `json:"text"` // a self-contained sentence
 
 	// Brief is Text without what a reader can infer: the client if the run has only one, a frame's connection if the
-	// client has no other, and an acquire's wait and lease if they are the caller's. It is empty for details.
+	// client has no other, and an acquire's wait and lease if they are the caller's. A call's wait and lease are left
+	// out if they cannot matter. Brief is empty for details.
 	Brief string `json:"brief,omitempty"`
 
 	Client     string `json:"client,omitempty"`
@@ -172,6 +175,7 @@ type Event struct {
 
 	// Only the Recorder may read these fields.
 	lifecycles lifecycles
+	suffix     string      // what Text has beyond the text of raw
 	raw        trace.Event // the event as it was emitted; zero for kindWant
 }
 
