@@ -4,16 +4,19 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
 	"ticketing/sim"
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/simtest/long"
 	"ticketing/sim/simtest/seedtest"
+	"ticketing/sim/spec"
 )
 
 // mustPass runs a seed that must not fail.
@@ -169,6 +172,50 @@ func TestExtremeOverridesPass(t *testing.T) {
 			for seed := range long.N[uint64](1, 2) {
 				mustPass(t, r, seed, sim.Config{Spec: s})
 			}
+		}
+	}
+}
+
+// Every client of every scenario gets the fixed options, and only others=default keeps the rest from varying.
+func TestFixedOptionsReachTheCore(t *testing.T) {
+	var got []demux.Options
+	r := sim.NewRunner(core.New(func(o demux.Options) (demux.Core, error) {
+		got = append(got, o)
+		return demux.New(o)
+	}))
+	want, _ := demux.Options{
+		MaxAcquires: 5, Heartbeat: 7 * time.Second, DialTimeout: 3 * time.Second,
+		Backoff: demux.Backoffs{Auth: demux.Backoff{Base: time.Second, Cap: time.Second}},
+	}.WithDefaults()
+	const fixed = "MaxAcquires=5,Heartbeat=7s,DialTimeout=3s,Backoff.Auth=1s..1s"
+
+	for list, wantsOne := range map[string]bool{fixed: false, fixed + ",others=default": true} {
+		got = nil
+		for seed := range long.N[uint64](300, 2000) {
+			mustPass(t, r, seed, sim.Config{Options: list})
+		}
+		others := map[string]bool{}
+		for _, o := range got {
+			o, _ = o.WithDefaults()
+			require.Equal(t, []any{want.MaxAcquires, want.Heartbeat, want.DialTimeout, want.Backoff.Auth},
+				[]any{o.MaxAcquires, o.Heartbeat, o.DialTimeout, o.Backoff.Auth})
+			others[strings.Join(spec.ListOptions(o), ",")] = true
+		}
+		require.Equal(t, wantsOne, len(others) == 1, list)
+		require.True(t, !wantsOne || others[strings.Join(spec.ListOptions(want), ",")])
+	}
+}
+
+// The simulated world must leave a client the attempts and the steps that its fixed options need.
+func TestUnusualOptionsRaiseNoAlarm(t *testing.T) {
+	r := sim.NewRunner(nil)
+	for _, s := range []sim.Spec{
+		{Options: "DialTimeout=1ms,others=default", Scenario: "broken-nodes"},
+		{Options: "DialTimeoutMax=1h,LaneTimeout=1ms", Faults: "server.slow-admission", Nodes: 5},
+		{Options: "Heartbeat=1ms,Grace=100ms", Scenario: "swarm"},
+	} {
+		for seed := range long.N[uint64](100, 2000) {
+			mustPass(t, r, seed, sim.Config{Spec: s})
 		}
 	}
 }

@@ -14,8 +14,9 @@ import (
 
 type benchCmd struct {
 	clientFlags
-	Jobs jobsFlag `placeholder:"N" help:"Run N parallel simulations (default: one per CPU)."`
-	JSON bool     `name:"json" help:"Print the result as one JSON object."`
+	Options []string `sep:"none" placeholder:"LIST" help:"Options for the built-in client, such as Grace=3s,MaxHeld=64."`
+	Jobs    jobsFlag `placeholder:"N" help:"Run N parallel simulations (default: one per CPU)."`
+	JSON    bool     `name:"json" help:"Print the result as one JSON object."`
 }
 
 const benchLegend = `
@@ -29,8 +30,12 @@ const benchLegend = `
 
 // Run implements "ticketsim bench".
 func (c *benchCmd) Run(t *tool) error {
-	spec, err := (&specFlags{clientFlags: c.clientFlags}).spec()
+	flags := specFlags{clientFlags: c.clientFlags, Options: c.Options}
+	spec, err := flags.spec()
 	if err != nil {
+		return err
+	}
+	if err := flags.checkApplicable(t, spec); err != nil {
 		return err
 	}
 	client, err := t.client(spec, c.clientFlags)
@@ -39,8 +44,9 @@ func (c *benchCmd) Run(t *tool) error {
 	}
 
 	p := t.begin(work{unit: "runs"})
-	client = session.Debuggable(client)
-	rows, err := bench.Run(t.ctx, bench.Options{Adapter: client, Workers: c.Jobs.workers(), Progress: p.track})
+	rows, err := bench.Run(t.ctx, bench.Options{
+		Adapter: session.Debuggable(client), ClientOptions: spec.Options, Workers: c.Jobs.workers(), Progress: p.track,
+	})
 	p.end()
 	if err != nil {
 		return benchError(err)
@@ -48,13 +54,18 @@ func (c *benchCmd) Run(t *tool) error {
 
 	if c.JSON {
 		t.encode(struct {
-			Client string      `json:"client"`
-			Rows   []bench.Row `json:"rows"`
-		}{spec.ClientName(), rows})
+			Client  string      `json:"client"`
+			Options string      `json:"options,omitempty"`
+			Rows    []bench.Row `json:"rows"`
+		}{spec.ClientName(), spec.Options, rows})
 		return nil
 	}
+	name := spec.ClientName()
+	if spec.Options != "" {
+		name += ", options " + spec.Options
+	}
 	fmt.Fprint(t.out, t.headline(
-		fmt.Sprintf("client %s, seeds 0..%d of each outage, in simulated time:", spec.ClientName(), rows[0].Runs)))
+		fmt.Sprintf("client %s, seeds 0..%d of each outage, in simulated time:", name, rows[0].Runs)))
 	_ = bench.WriteTable(t.out, rows) // Write errors surface when run flushes the output.
 	fmt.Fprint(t.out, benchLegend)
 	printBrokenRules(t, rows)

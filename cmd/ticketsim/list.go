@@ -4,15 +4,17 @@ import (
 	"fmt"
 	"strings"
 
+	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/model/rule"
 	"ticketing/sim"
+	"ticketing/sim/spec"
 	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/explore"
 )
 
 type listCmd struct {
-	What  string `arg:"" name:"scenarios|faults|rules|scopes" enum:"scenarios,faults,rules,scopes" help:"What to list."`
+	What  string `arg:"" name:"what" enum:"scenarios,faults,options,rules,scopes" help:"One of ${enum}."`
 	Names bool   `help:"Print only the names, one per line, for scripts."`
 }
 
@@ -48,6 +50,16 @@ Even without faults, calls can fail: a seed may draw small limits and short
 timeouts.
 `
 
+const optionsHelp = `
+--options takes a list of these names with values, such as Grace=3s,MaxHeld=64.
+Unlisted options vary by seed, unless the list includes others=default.
+'go doc ./client Options' explains those that a program can set, and
+'go doc ./client/demux Options' the rest.
+`
+
+// footers follow the lists that a flag selects from.
+var footers = map[string]string{"faults": faultsHelp, "options": optionsHelp}
+
 // headings introduce the parts of "list rules". Each is keyed by the rule that it precedes.
 var headings = map[string]string{
 	rule.Invariants[0].ID:                "The contract for all clients (client/PROTOCOL.md):\n",
@@ -68,8 +80,8 @@ func (c *listCmd) Run(t *tool) error {
 		}
 		fmt.Fprint(t.out, display.Wrap(fmt.Sprintf("%-*s  %s", width, name, about), width+2))
 	})
-	if c.What == "faults" && !c.Names {
-		fmt.Fprint(t.out, faultsHelp)
+	if !c.Names {
+		fmt.Fprint(t.out, footers[c.What])
 	}
 	return nil
 }
@@ -87,6 +99,11 @@ func (c *listCmd) items(item func(name, about string)) {
 		}
 		for f := range fault.All {
 			item(f.String(), aboutFault(f))
+		}
+	case "options":
+		for _, option := range spec.ListOptions(demux.Options{}) {
+			name, value, _ := strings.Cut(option, "=")
+			item(name, "default "+value)
 		}
 	case "rules":
 		for _, r := range rule.Invariants {

@@ -158,7 +158,7 @@ func (t *tool) command(args []string) error {
 	options := append(numberMappers, kong.Name("ticketsim"), kong.Description(description),
 		kong.Vars{
 			"checks": checksFlagHelp, "client": clientFlagHelp, "faults": faultsFlagHelp,
-			"known": knownFlagHelp, "shard": shardFlagHelp,
+			"known": knownFlagHelp, "options": optionsFlagHelp, "shard": shardFlagHelp,
 		},
 		kong.ExplicitGroups(flagGroups),
 		kong.Bind(t), kong.Writers(t.out, t.stderr), kong.Exit(func(int) { exited = true }))

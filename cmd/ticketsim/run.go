@@ -124,7 +124,7 @@ func (c *runCmd) open(t *tool, r *session.Request) (*session.Session, error) {
 	}
 	if r.Seed, err = spec.ParseNumber(c.Target); err != nil {
 		if !reflect.ValueOf(c.simulationFlags).IsZero() {
-			return nil, errors.New("a replay file specifies its own scenario, checks, sizes and faults")
+			return nil, errors.New("a replay file specifies its own scenario, checks, sizes, faults and options")
 		}
 		s, err := c.openFile(t, r, c.Target, known)
 		if errors.Is(err, fs.ErrNotExist) && r.File == nil {

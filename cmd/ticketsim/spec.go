@@ -30,6 +30,7 @@ type specFlags struct {
 type simulationFlags struct {
 	Scenario string   `placeholder:"NAME" help:"Scenario to run (default mix); see 'ticketsim list scenarios'."`
 	Faults   []string `sep:"none" placeholder:"LIST" help:"${faults}"`
+	Options  []string `sep:"none" placeholder:"LIST" help:"${options}"`
 	Checks   []string `sep:"none" placeholder:"LIST" help:"${checks}"`
 
 	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes (default: varies by seed)."`
@@ -45,6 +46,9 @@ const checksFlagHelp = "Comma-separated checks to run: linearizability, contract
 const faultsFlagHelp = "Faults to inject, such as drop=0.2,leader-change,net.split=0. NAME enables a fault or " +
 	"group, NAME=RATE sets its probability per message, call or nemesis turn, and NAME=0 disables it. Unlisted " +
 	"faults vary by seed unless you add others=0. See 'ticketsim list faults'."
+
+const optionsFlagHelp = "Options for the built-in client, such as Grace=3s,MaxAcquires=64. Unlisted options vary by " +
+	"seed unless you add others=default. See 'ticketsim list options'."
 
 // spec validates the flags and returns their values, apart from --known.
 func (f *specFlags) spec() (sim.Spec, error) {
@@ -84,7 +88,7 @@ func (f *specFlags) namedChecks() (named []spec.Checks) {
 	return named
 }
 
-// checkApplicable verifies that the requested checks, faults and sizes apply to the client under test.
+// checkApplicable verifies that the requested checks, faults, options and sizes apply to the client under test.
 func (f *specFlags) checkApplicable(t *tool, s sim.Spec) error {
 	a, err := t.client(s, f.clientFlags)
 	if err != nil {
@@ -100,6 +104,7 @@ func (f *specFlags) checkApplicable(t *tool, s sim.Spec) error {
 		spec sim.Spec
 	}{
 		{"faults", sim.Spec{Scenario: s.Scenario, Faults: s.Faults}},
+		{"options", sim.Spec{Options: s.Options}},
 		{"callers", sim.Spec{Callers: s.Callers}},
 		{"nodes", sim.Spec{Nodes: s.Nodes}},
 	} {

@@ -61,6 +61,16 @@ type Spec struct {
 	//	           faulty-server scenarios whose faults are not listed
 	Faults string `json:"faults,omitempty"`
 
+	// Options is a comma-separated list of values for this module's client, core or full. The names are the fields of
+	// demux.Options, which include the limits and timeouts of client.Options. The seed chooses unlisted options.
+	//
+	//	Grace=3s               a duration from 1ms to 1h
+	//	MaxAcquires=64         a number
+	//	Backoff.Lost=50ms..2s  a backoff's base and cap
+	//	Grace=default          the client's default, which 0 also selects
+	//	others=default         the default for every unlisted option
+	Options string `json:"options,omitempty"`
+
 	// Calls and FaultBudget, if nonzero, resize a model-checking scope (see package explore). Calls (1 to 4) is the
 	// number of concurrent callers per client. FaultBudget (1 to 8, or [NoFaults]) overrides all of the scope's fault
 	// budgets.
@@ -84,7 +94,8 @@ func (s Spec) Canonical() (Spec, error) {
 	if err == nil && s.Nodes > 0 {
 		err = rates.checkNodes(s.Nodes)
 	}
-	switch {
+	options, optionsErr := ParseOptions(s.Options)
+	switch err := cmp.Or(err, optionsErr); {
 	case err != nil:
 		return s, err
 	case s.Calls < 0 || s.Calls > callsMax:
@@ -95,7 +106,7 @@ func (s Spec) Canonical() (Spec, error) {
 		return s, errors.New("cannot specify both a client and a driver")
 	}
 
-	s.Faults = rates.String()
+	s.Faults, s.Options = rates.String(), options.String()
 	s.Driver = strings.TrimRight(s.Driver, " ") // A replay file cannot store a space at the end of a line.
 	s.Scenario = cmp.Or(s.Scenario, Mix)
 	if s.Client == Core {
@@ -133,7 +144,8 @@ func (s *Spec) fields() []field {
 	return []field{
 		{"scenario", &s.Scenario}, {"client", &s.Client}, {"driver", &s.Driver}, {"checks", &s.Checks},
 		{"nodes", &s.Nodes}, {"clients", &s.Clients}, {"keys", &s.Keys}, {"callers", &s.Callers}, {"ops", &s.Ops},
-		{"faults", &s.Faults}, {"calls", &s.Calls}, {"fault-budget", (*budget)(&s.FaultBudget)},
+		{"faults", &s.Faults}, {"options", &s.Options},
+		{"calls", &s.Calls}, {"fault-budget", (*budget)(&s.FaultBudget)},
 	}
 }
 

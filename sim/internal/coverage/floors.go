@@ -18,7 +18,7 @@ type floor struct {
 // length misses the probe, the simulator has stopped exercising some behavior.
 //
 // Floor returns 0, meaning no requirement, if a different scenario is responsible for the probe. The floors were
-// measured with the core and default settings, so Floor also returns 0 if s overrides the client, sizes or faults.
+// measured with the core and default settings, so Floor also returns 0 if s overrides the client or its runs.
 // Other clients cannot hit every probe; the scorecard shows their coverage instead.
 func Floor(s spec.Spec, probe string) (seeds uint64) {
 	switch fault.Named(probe).Row().Needs {
@@ -41,8 +41,8 @@ func Floor(s spec.Spec, probe string) (seeds uint64) {
 // Porcupine typically rejects about 30% of the histories from these runs. We require only 10%, because the rate depends
 // on the client. We also ignore the first 40 runs so that a small sweep does not fail by chance.
 //
-// The result is 0 if callers can rarely observe the scenario's fault, or if s overrides sizes or faults. Overrides can
-// hide the server's misbehavior: with a single caller, for example, grants never overlap.
+// The result is 0 if callers can rarely observe the scenario's fault, or if s overrides sizes, faults or options.
+// Overrides can hide the server's misbehavior: with a single caller, for example, grants never overlap.
 func RejectionsFloor(s spec.Spec, faultyRuns uint64) uint64 {
 	const oneIn, ignoredRuns = 10, 40
 	measured := spec.Spec{Scenario: s.Scenario, Client: s.Client, Driver: s.Driver, Checks: s.Checks}

@@ -238,11 +238,7 @@ func limitIdleTime(p *builder) {
 	}
 
 	const limit = 20 * time.Second
-	w := &p.Workload
-	for _, millis := range []*uint32{&w.WaitsMax, &w.LeaseMin, &w.LeaseMax} {
-		*millis = min(*millis, uint32(limit/ms))
-	}
-	w.Hold.Max = min(w.Hold.Max, limit/4)
+	limitWaits(p, limit)
 	// Do not shorten the fault bursts when our client uses its default options, or its longest timeouts would never
 	// fire. Long bursts are cheap to simulate in this case, because the client soon backs off for seconds at a time.
 	if !p.defaultOptions {
@@ -250,4 +246,13 @@ func limitIdleTime(p *builder) {
 	}
 	p.Nemesis.Every.Max = min(p.Nemesis.Every.Max, limit/8)
 	p.QuiescentIn = usualQuiescentIn
+}
+
+// limitWaits caps the callers' waits and leases, and how long they hold their locks.
+func limitWaits(p *builder, limit time.Duration) {
+	w := &p.Workload
+	for _, millis := range []*uint32{&w.WaitsMax, &w.LeaseMin, &w.LeaseMax} {
+		*millis = min(*millis, uint32(limit/ms))
+	}
+	w.Hold.Max = min(w.Hold.Max, limit/4)
 }

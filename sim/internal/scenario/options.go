@@ -1,10 +1,13 @@
 package scenario
 
 import (
+	"errors"
 	"time"
 
 	"ticketing/client/demux"
 	"ticketing/model/fault"
+	"ticketing/sim/adapter"
+	"ticketing/sim/spec"
 )
 
 // Most runs randomize our client's options, because small tables and short timeouts let a short run reach every limit.
@@ -14,14 +17,6 @@ import (
 func (p *builder) options() demux.Options {
 	o, _ := p.Core.WithDefaults() // Ignore the missing-addresses error; the cluster adds addresses later.
 	return o
-}
-
-// BaselineOptions returns the client's options in a run that varies none of them.
-func BaselineOptions() demux.Options {
-	var p builder
-	defaults(&p)
-	completeOptions(&p)
-	return p.Core
 }
 
 // useDefaultOptions discards the randomly drawn client options. It also makes faults last longer, to match the longer
@@ -55,14 +50,17 @@ func stragglers(p *builder) {
 	p.Workload.Think = window(0, time.Duration(min(p.Callers, 64))*time.Second)
 }
 
+// longestConnect returns a dial timeout that is long enough for a healthy node. Dialing and completing the handshake
+// takes up to five messages and a commit, and the client's clock may run fast.
+func (p *builder) longestConnect() time.Duration { return 8*p.Net.DelayMax + 2*p.Server.Work.Max }
+
 // completeOptions sets the options that depend on other scenario parameters. It leaves zero values unchanged, because
 // they select the defaults.
 func completeOptions(p *builder) {
 	o := &p.Core
 
-	// Dialing and completing the handshake takes up to five messages and a commit, and the client's clock may run fast.
 	if o.DialTimeout != 0 {
-		o.DialTimeout = max(o.DialTimeout, 8*p.Net.DelayMax+2*p.Server.Work.Max)
+		o.DialTimeout = max(o.DialTimeout, p.longestConnect())
 	}
 
 	// Use low caps for the dial and reply timeouts, because most fault bursts are too short to reach the default caps.
@@ -80,6 +78,32 @@ func completeOptions(p *builder) {
 	}
 }
 
+// CheckOptions returns an error if s sets options that the run cannot apply.
+func CheckOptions(s spec.Spec, a *adapter.Adapter) error {
+	switch {
+	case s.Options == "":
+		return nil
+	case !a.Tuned:
+		return errors.New("only the built-in client, core or full, has these options")
+	case IsScope(s.Scenario):
+		return errors.New("a scope sets its own options")
+	}
+	return nil
+}
+
+// overrideOptions applies the user-specified client options. The network keeps its delays, even if they exceed a fixed
+// timeout, because the user wants to know what the client does then.
+func overrideOptions(p *builder, fixed spec.Options) {
+	fixed.Apply(&p.Core)
+	o := p.options()
+	p.SlowConnect = o.DialTimeout < p.longestConnect()
+
+	// Each heartbeat takes several steps, and completeOptions can no longer make them rarer, so shorten the waits.
+	if !p.patient {
+		limitWaits(p, max(20*time.Second, 64*(o.Heartbeat+o.Grace)))
+	}
+}
+
 // slowAdmission chooses how long the leader delays each handshake, up to the longest delay the client claims to
 // tolerate (its SlowLeader trait).
 //
@@ -88,5 +112,6 @@ func completeOptions(p *builder) {
 func slowAdmission(p *builder) {
 	longest := p.adapter.Traits(&p.Core).WithDefaults().SlowLeader
 	p.Server.Admission = longest / p.logUniform[time.Duration]("scenario.admission", 1, 8)
+	p.SlowConnect = true
 	p.Server.BrokenNodes = max(p.Server.BrokenNodes, p.choose("scenario.admission-broken", 3))
 }

@@ -4,7 +4,7 @@
 // help evaluate the limits, [Run] simulates a typical workload under several outages and measures what callers
 // experience. Simulated time and fixed seeds make the metrics the same on every machine.
 //
-// Every run has three nodes, eight keys and two clients. Each client uses its default options and serves eight callers.
+// Every run has three nodes, eight keys and two clients. Each client serves eight callers.
 // Messages take 1 to 10 ms. The outage starts at 5 s and lasts 10 s, unless it is permanent. Callers stop at 30 s.
 //
 // Each caller idles for up to 500 ms, requests a lock with a maximum wait of either 1 s or 5 s, and holds the lock for
@@ -43,6 +43,8 @@ const (
 type Options struct {
 	// Adapter is the client to measure. Wrap it with session.Isolate to protect Run from client hangs and crashes.
 	Adapter *adapter.Adapter
+	// ClientOptions sets options of this module's client; see [spec.Spec.Options]. The others have their defaults.
+	ClientOptions string
 	// Workers is the number of concurrent simulations and must be at least 1. It does not affect the metrics.
 	Workers int
 	// Progress, if not nil, is called at the start and after each run. It is never called concurrently.
@@ -79,7 +81,7 @@ func Run(ctx context.Context, o Options) ([]Row, error) {
 	var jobs []job
 	for _, s := range &scenario.Outages {
 		for seed := range uint64(seeds) {
-			jobs = append(jobs, job{Outage: s.Name, Seed: seed})
+			jobs = append(jobs, job{Outage: s.Name, Options: o.ClientOptions, Seed: seed})
 		}
 	}
 	results, err := runAll(ctx, o, jobs)
@@ -156,8 +158,9 @@ func runAll(ctx context.Context, o Options, jobs []job) ([]measurement, error) {
 // A job is a single run. It implements [worker.Batch] so that the worker process sends back just the metrics rather
 // than the whole trace.
 type job struct {
-	Outage string
-	Seed   uint64
+	Outage  string
+	Options string
+	Seed    uint64
 }
 
 // A measurement is the result of a job.
@@ -195,7 +198,7 @@ func (j job) runOn(r *worker.Runner) (measurement, error) {
 func (j job) Run(r, _ *worker.Runner) (any, error) { return j.measure(r) }
 
 func (j job) config() sim.Config {
-	return sim.Config{Scenario: j.Outage, Checks: spec.CheckContract, Known: tolerated}
+	return sim.Config{Scenario: j.Outage, Options: j.Options, Checks: spec.CheckContract, Known: tolerated}
 }
 
 func (j job) measure(r *worker.Runner) (measurement, error) {

@@ -62,12 +62,12 @@ func (p *Params) AllCallers() int {
 // not the leader. Four more are added as a safety margin.
 func (p *Params) RecoveryAttempts() int {
 	attempts := 4 + 2*p.Nodes
-	if p.Server.Admission == 0 {
+	if !p.SlowConnect {
 		return attempts
 	}
 
-	// The leader's handshake is slow, so the client's dials may time out until it has doubled its dial timeout enough
-	// times. After each timeout it may have to find the leader again, so allow a full set of attempts per doubling.
+	// The client's dials may time out until it has doubled its dial timeout enough times. After each timeout it may
+	// have to find the leader again, so allow a full set of attempts per doubling.
 	doublings := bits.Len64(uint64(2 * p.Traits.SlowLeader / p.Traits.ShortestTimeout))
 	return attempts * (1 + doublings)
 }

@@ -39,6 +39,9 @@ type Params struct {
 	NoExpiry  bool // do not let locks expire in the recovery phase, because the user disabled lease expiry
 	Crowd     int  // peak concurrent calls per client in the recovery phase; at least 1 if Recovery is set
 
+	// SlowConnect is set if connecting to the leader may take longer than the client's first dial timeout.
+	SlowConnect bool
+
 	// FreezeIn, if positive, ends the recovery phase with a long wait, and freezes the leader this long after the wait
 	// begins. The leader is spared if the other nodes could not elect a new one.
 	FreezeIn clock.Time

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"math"
 	"slices"
 
 	"ticketing/model/trace"
@@ -295,7 +296,7 @@ func (w *Workload) callInRecovery(v *caller) {
 
 	// Record the remaining attempts so that the invariant checker can tell when the last one fails.
 	args := w.beginAcquire(v, wait, lease)
-	args.recovery = uint8(attemptsLeft)
+	args.recovery = uint8(min(attemptsLeft, math.MaxUint8))
 
 	// Allow time for a lost grant to expire.
 	w.env.ExpectWorkUntil(w.env.Now() + 2*clock.Time(v.lease)*clock.Millisecond)
