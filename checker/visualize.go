@@ -108,6 +108,10 @@ func (a *analysis) drawChart(p *page, entries []entry) error {
 		return history.Caller(a.h, input.(*model.Op)) + ": " + describe(input, output)
 	}
 	_, info := porcupine.CheckOperationsVerbose(lock, operations, 0)
+	for _, partials := range info.PartialLinearizations() {
+		// Porcupine lists these in map order and sorts them only by length, so one history could give several pages.
+		slices.SortFunc(partials, slices.Compare)
+	}
 	for n, i := range p.Witness {
 		o := model.Operation(&a.h.Ops[i], a.h.Ops[i].Outcome)
 		if at := slices.IndexFunc(entries, func(e entry) bool { return e.op == &a.h.Ops[i] }); at >= 0 {

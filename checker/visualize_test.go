@@ -84,6 +84,17 @@ func TestVisualizeAnyHistory(t *testing.T) {
 	}
 }
 
+// Either grant of this history can be linearized first, and Porcupine returns the two orders in map order.
+func TestVisualizeIsDeterministic(t *testing.T) {
+	s := testCase{text: `acquire c1 k 1@1000 5@2000 wait 1000 granted 7 lease 3000
+acquire c2 k 2@1000 6@2000 wait 1000 granted 8 lease 3000`}
+	pages := map[string]bool{}
+	for range 100 {
+		pages[visualize(t, s.history(t))] = true
+	}
+	require.Equal(t, 1, len(pages))
+}
+
 func TestVisualizeEscapesKeys(t *testing.T) {
 	s := testCase{text: strings.ReplaceAll(overlapText, " k ", " <img> ")}
 	require.NotContains(t, visualize(t, s.history(t)), "<img>")
