@@ -27,7 +27,7 @@ on:
         description: A directory to discard with its findings, such as shard-3. A * matches any text.
 permissions:
   contents: read
-concurrency: nightly # an unfinished run delays the next one
+concurrency: nightly # one run may wait for an unfinished one; GitHub cancels it if a newer run arrives
 env: # To test your own client, set CLIENT or DRIVER; see .ci/nightly.
   CLIENT: ""
   DRIVER: ""
