@@ -69,7 +69,7 @@ failed_nights() {
   local dir
   for dir; do
     cat "$dir/failed-nights" 2>/dev/null
-    ! grep -qsx '[14]' "$dir/exit-status" || echo "$(<"$dir/exit-status") $(cat "$dir/night")" # from older releases
+    ! grep -qsx '[14]' "$dir/exit-status" || echo "$(<"$dir/exit-status") $(cat "$dir/night")" # from older versions
   done | uniq
 }
 

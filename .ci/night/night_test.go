@@ -356,7 +356,7 @@ func TestViolationOutranksAnEarlierStatus(t *testing.T) {
 	requireStatus(t, 1, nightly(repo, "1s", "sweep"), env...)
 }
 
-// An earlier release recorded a failure only in the step's status.
+// An earlier version recorded a failure only in the step's status.
 func TestStepKeepsTheLatestFailedNights(t *testing.T) {
 	out, attempt := attempts(t)
 	attempt(0, "explore")

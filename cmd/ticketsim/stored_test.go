@@ -18,7 +18,7 @@ import (
 	"ticketing/sim/tool/sweep"
 )
 
-// stored holds files as a release wrote them, for a correct core and for ticketbad. Users have such files, so never
+// stored holds files as a version wrote them, for a correct core and for ticketbad. Users have such files, so never
 // edit or regenerate them. If a format changes, add a directory for the release that writes the new one.
 const stored = "testdata/stored/45e9610b"
 
@@ -50,7 +50,7 @@ func TestStoredFilesKeepTheirVerdicts(t *testing.T) {
 	}
 }
 
-// Release c5ba3ea0 was interrupted in this sweep, and stored a failure that it had not counted among the findings.
+// Commit c5ba3ea0 was interrupted in this sweep, and stored a failure that it had not counted among the findings.
 func TestStoredUnconfirmedFailure(t *testing.T) {
 	const dir = "testdata/stored/c5ba3ea0/interrupted"
 	var stdout, stderr strings.Builder

@@ -76,7 +76,7 @@ func WithRepeatHint(err error, r *sweep.Result) error {
 	const hint = "to repeat the sweep: "
 	status, reasons := exit.Of(err)
 	hasRun := r.NumFindings()+len(r.Unconfirmed) > 0
-	hasHint := strings.Contains(reasons, hint) // Releases up to 8d7f29e9 stored the hint in the verdict.
+	hasHint := strings.Contains(reasons, hint) // Commits up to 8d7f29e9 stored the hint in the verdict.
 	if status != exit.Internal || hasRun || hasHint {
 		return err
 	}

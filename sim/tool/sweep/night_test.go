@@ -66,7 +66,7 @@ func TestFailedNightStaysFailed(t *testing.T) {
 			requireStands("another night", func(*Plan) {})
 		}
 
-		// An earlier release let the night go on.
+		// An earlier version let the night go on.
 		passed := mustRun(t, nightPlan(t.TempDir(), "mon"))
 		passed.Dir = failed.Dir
 		writeResult(t, passed, 4)

@@ -174,7 +174,7 @@ func ReadResult(dir string, number int) (*Result, error) {
 	if err := cmp.Or(json.Unmarshal(text, r), r.validate()); err != nil {
 		return nil, fmt.Errorf("%s is damaged (%w); sweep into %s again", name, err, dir)
 	}
-	// Release c5ba3ea0 stored an unconfirmed failure as a finding without runs.
+	// Commit c5ba3ea0 stored an unconfirmed failure as a finding without runs.
 	r.Total.Findings = slices.DeleteFunc(r.Total.Findings, func(f Finding) bool {
 		if f.Runs == 0 {
 			r.addUnconfirmed(f)
