@@ -8,16 +8,24 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/alecthomas/kong"
 )
 
-// Parse is like [kong.Kong.Parse], but its errors name the --help to consult. It also rejects two mistakes that would
+// Parse is like [kong.Kong.Parse], but its errors name the --help to consult. It also rejects three mistakes that would
 // otherwise go unnoticed:
 //
 //   - Repeating a flag that takes a single value. To make a flag repeatable, declare it as a slice.
 //   - Passing an empty string, which usually comes from an unset shell variable.
+//   - Passing text that is not UTF-8. Kong would replace the stray bytes, and so would the JSON in results and reports.
+//     A path would then name another file.
 func Parse(parser *kong.Kong, args []string) (*kong.Context, error) {
+	for _, arg := range args {
+		if !utf8.ValidString(arg) {
+			return nil, fmt.Errorf("the argument %.200q is not valid UTF-8", arg)
+		}
+	}
 	k, err := parser.Parse(args)
 	if mistake, ok := errors.AsType[*kong.ParseError](err); ok {
 		command := cmp.Or(mistake.Context.Selected(), parser.Model.Node)

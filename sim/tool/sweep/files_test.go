@@ -383,3 +383,14 @@ func TestFindingWithoutFileFailsOnlyItsOwnSweep(t *testing.T) {
 
 	require.Empty(t, version{10, leaky}.night(t, dir, Range{To: 2}))
 }
+
+// A result file is JSON, so it would name another file.
+func TestFileNameMustBeUTF8(t *testing.T) {
+	dir, f := withFinding(t)
+	if err := os.Rename(f.ReplayFile, filepath.Join(dir, "caf\xe9.replay")); err != nil {
+		t.Skip("the file system allows only UTF-8:", err)
+	}
+	r, err := PlanOf(dir, contended, Flags{Seeds: Range{To: 1}}, Inputs{Client: correct.built()}).Run(t.Context())
+	require.NoError(t, err)
+	require.ErrorContains(t, r.Check(), `caf\xe9.replay" is not valid UTF-8; rename the file`)
+}

@@ -3,11 +3,13 @@ package sweep
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"ticketing/sim"
 	"ticketing/sim/tool/replay"
@@ -81,6 +83,10 @@ func isReplayFile(e fs.DirEntry) bool {
 func (s *store) runFile(name string) (f Finding, others []replay.Recording, err error) {
 	f = Finding{ID: name, ReplayFile: name, Replay: session.Unreadable}
 	f.Example.Verdict = sim.Unknown
+	if !utf8.ValidString(name) { // The result file is JSON, so it would name another file.
+		f.Note = fmt.Sprintf("the name %q is not valid UTF-8; rename the file", s.path(name))
+		return f, nil, nil
+	}
 	file, err := replay.Load(s.path(name))
 	if err != nil {
 		f.Note = err.Error() + "; repair or delete it"
