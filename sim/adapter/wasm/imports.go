@@ -2,6 +2,7 @@ package wasm
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -114,7 +115,10 @@ func (m *machine) handle(kind abi.Kind, data []byte) error {
 		}
 		f := new(trace.Failure)
 		m.findings = append(m.findings, f)
-		return json.Unmarshal(data, f)
+		err := json.Unmarshal(data, f)
+		// The guest chooses the name freely, but it becomes part of a known list's entry and of a file name.
+		f.Property = cmp.Or(trace.Slug(f.Property), "own-check")
+		return err
 	case abi.KindFailure:
 		f := new(trace.Failure)
 		if err := json.Unmarshal(data, f); err != nil {

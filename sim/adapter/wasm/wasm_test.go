@@ -69,6 +69,17 @@ func TestFailures(t *testing.T) {
 	}
 }
 
+func TestOwnCheckHasAWellFormedID(t *testing.T) {
+	c := newFaulty(t)
+	_, err := perform(t, c, 1, "check")
+	require.NoError(t, err)
+	var ids []string
+	for _, f := range c.(adapter.SelfChecker).Findings() {
+		ids = append(ids, f.ID())
+	}
+	require.Equal(t, []string{"lost-update-a-b:ledger", "own-check"}, ids)
+}
+
 func TestPanicShowsFileAndCallers(t *testing.T) {
 	_, err := perform(t, newFaulty(t), 1, "panic")
 	require.Error(t, err)

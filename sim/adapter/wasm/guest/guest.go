@@ -184,6 +184,8 @@ func (e *Env) Choose(name string, n int) int {
 // Fail reports that a check inside the guest failed. It uses the failure's Property, Site, Notes and About fields, and
 // Omission, which adds the goroutines' stacks to the report. The run continues, and later reports with the same
 // Property and Site are ignored. For a "close-leak" violation, Fail adds notes describing the unclosed connections.
+//
+// Property may name a check of your own. The failure's ID contains the [trace.Slug] of Property and of Site.
 func (e *Env) Fail(f *trace.Failure) {
 	report := *f
 	if f.Property == adapter.PropertyCloseLeak {

@@ -56,6 +56,9 @@ func act(ctx context.Context, env *guest.Env, key string) {
 		for range 3 {
 			go func() { time.Sleep(time.Hour) }()
 		}
+	case "check":
+		env.Fail(&trace.Failure{Property: "Lost Update: a/b", Site: "ledger"})
+		env.Fail(&trace.Failure{})
 	case "exit":
 		os.Exit(3)
 	case "labelled":
