@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 
@@ -14,11 +15,12 @@ const knownFlagHelp = "Accept the known violations listed in FILE, one ID=N% per
 
 // loadKnown loads and merges the --known lists. Each argument is a file name or, if no such file exists, an inline list
 // of failure IDs.
-func loadKnown(args []string) (all spec.Known, err error) {
-	for _, arg := range args {
+func (f *specFlags) loadKnown() (all spec.Known, err error) {
+	for _, arg := range f.Known {
 		list, err := spec.ParseKnown(arg)
+		err = cmp.Or(err, f.checkKnown(list))
 		if _, statErr := os.Stat(arg); statErr == nil || err == nil && list == "" {
-			list, err = session.LoadKnown(arg)
+			list, err = session.LoadKnown(arg, f.checkKnown)
 		} else if err != nil {
 			err = fmt.Errorf("%v; as a list of IDs: %w", statErr, err)
 		}
@@ -28,4 +30,12 @@ func loadKnown(args []string) (all spec.Known, err error) {
 		all = all.Union(list)
 	}
 	return all, nil
+}
+
+// checkKnown rejects a misspelled rule, unless the client is a user's guest, which can report properties of its own.
+func (f *specFlags) checkKnown(list spec.Known) error {
+	if f.Client != "" && !isBuiltIn(string(f.Client)) {
+		return nil
+	}
+	return list.CheckBuiltIn()
 }

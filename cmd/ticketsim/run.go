@@ -118,7 +118,7 @@ func (c *runCmd) request(t *tool) session.Request {
 
 // open adds the target seed or replay file to r, and returns a session for its client. The caller must close it.
 func (c *runCmd) open(t *tool, r *session.Request) (*session.Session, error) {
-	known, err := loadKnown(c.Known)
+	known, err := c.loadKnown()
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ import (
 
 // runDirectory replays every replay file under the target directory and prints one line for each.
 func (c *runCmd) runDirectory(t *tool) error {
-	known, err := loadKnown(c.Known)
+	known, err := c.loadKnown()
 	if err != nil {
 		return err
 	}

@@ -151,7 +151,7 @@ func (c *sweepCmd) load(t *tool, s sim.Spec, flagsErr error) (in sweep.Inputs, e
 	if err = cmp.Or(err, flagsErr); err != nil {
 		return in, err
 	}
-	if in.Known, err = loadKnown(c.Known); err != nil {
+	if in.Known, err = c.loadKnown(); err != nil {
 		return in, err
 	}
 	// The build is unknown until the client is compiled, but must be the first line of a log.

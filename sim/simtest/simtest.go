@@ -87,6 +87,10 @@ func (o Options) resolve(ctx context.Context, short bool) (_ Options, err error)
 	if o.Spec, err = o.Canonical(); err != nil {
 		return o, fmt.Errorf("simtest: %w", err)
 	}
+	mayHaveOwnChecks := o.Adapter != nil || o.Client != "" && o.Client != wasm.Full
+	if err := o.Known.CheckBuiltIn(); err != nil && !mayHaveOwnChecks {
+		return o, fmt.Errorf("simtest: Known: %w", err)
+	}
 	switch {
 	case o.OnlyClient() == sim.Spec{}:
 		o.Adapter = cmp.Or(o.Adapter, core.Default)

@@ -37,7 +37,8 @@ func TestPlainClient(t *testing.T) {
 func TestInvalidOptions(t *testing.T) {
 	for want, o := range map[string]Options{
 		"an Adapter is set along with": {Spec: sim.Spec{Client: "."}, Adapter: core.Default},
-		"cannot compile ./missing":     {Spec: sim.Spec{Client: "./missing"}},
+		"cannot compile ./missing":     {Spec: sim.Spec{Client: "./missing"}, Known: "lost-update"},
+		"is not a built-in rule":       {Known: "value"},
 		"is not a violation ID":        {Known: "values=0.01%"},
 		"no-such-scenario":             {Spec: sim.Spec{Scenario: "no-such-scenario"}},
 	} {

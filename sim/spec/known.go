@@ -35,6 +35,8 @@ func KnownOf(entries ...string) Known {
 
 // ParseKnown parses entries separated by commas or white space. A "#" starts a comment. ParseKnown returns an error if
 // an entry is malformed or names a property whose violations cannot be accepted.
+//
+// An entry may name any property, because a custom client can report its own. See [Known.CheckBuiltIn].
 func ParseKnown(text string) (Known, error) {
 	var entries []string
 	for line := range strings.Lines(text) {
@@ -42,16 +44,32 @@ func ParseKnown(text string) (Known, error) {
 		entries = append(entries, strings.Fields(strings.ReplaceAll(line, ",", " "))...)
 	}
 	for _, entry := range entries {
-		id, _, _ := strings.Cut(entry, "=")
-		id, _, _ = strings.Cut(id, trace.IDSeparator)
-		switch _, exists := property.Find(id); {
-		case !exists || !knownEntry.MatchString(entry):
+		switch id := propertyOf(entry); {
+		case !knownEntry.MatchString(entry):
 			return "", fmt.Errorf("%.80q is not a violation ID with an optional percentage such as =2.5%%", entry)
 		case property.NeedsRepeat(id) || id == property.SelfTest || rule.KindOf(id) == rule.Assumption:
 			return "", fmt.Errorf("%s cannot be accepted: such a run proves nothing about the client", id)
 		}
 	}
 	return KnownOf(entries...), nil
+}
+
+// CheckBuiltIn returns an error if an entry of k names no built-in property. Unless the client has checks of its own,
+// such an entry is misspelled.
+func (k Known) CheckBuiltIn() error {
+	for _, entry := range k.Entries() {
+		if _, exists := property.Find(propertyOf(entry)); !exists {
+			return fmt.Errorf("%.80q is not a built-in rule", propertyOf(entry))
+		}
+	}
+	return nil
+}
+
+// propertyOf returns the ID of the property that an entry names.
+func propertyOf(entry string) string {
+	id, _, _ := strings.Cut(entry, "=")
+	id, _, _ = strings.Cut(id, trace.IDSeparator)
+	return id
 }
 
 // Entries returns the entries of k.

@@ -70,11 +70,19 @@ func TestParseKnown(t *testing.T) {
 	}
 
 	for _, text := range []string{
-		"cancel=5", "cancel=-1%", "cancel=150%", "cance", "cancel:", "cancel:\x1b", adapter.PropertyDeterminism,
+		"cancel=5", "cancel=-1%", "cancel=150%", "cancel:", "cancel:\x1b", adapter.PropertyDeterminism,
 	} {
 		_, err := ParseKnown(text)
 		require.Error(t, err, text)
 	}
+}
+
+func TestKnownMayNameACustomCheck(t *testing.T) {
+	k, err := ParseKnown("cancel:a=1% lost-update:ledger=2.5%")
+	require.NoError(t, err)
+	require.True(t, k.Accepts("lost-update:ledger"))
+	require.EqualError(t, k.CheckBuiltIn(), `"lost-update" is not a built-in rule`)
+	require.NoError(t, Known("cancel:a=1%,hang").CheckBuiltIn())
 }
 
 func TestInvalidSpecs(t *testing.T) {

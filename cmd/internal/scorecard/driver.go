@@ -72,7 +72,7 @@ func load(dir string) (*driver, error) {
 		return nil, err
 	}
 	d := &driver{Name: path.Base(dir), About: strings.TrimSpace(string(about))}
-	if d.known, err = session.LoadKnown(path.Join(dir, "known.txt")); err != nil {
+	if d.known, err = session.LoadKnown(path.Join(dir, "known.txt"), spec.Known.CheckBuiltIn); err != nil {
 		return nil, err
 	}
 

@@ -26,11 +26,15 @@ func violationRows(c *sweep.Total) []row {
 	var known, unseen, fresh []row
 	for _, id := range c.ViolationIDs() {
 		o := c.Violations[id]
+		_, refusal := spec.ParseKnown(id)
 		items := []string{
 			fmt.Sprintf("%s=%v in %s", id, c.Percentage(id), display.Plural(o.Runs, "seed")),
 			fmt.Sprint("first in seed ", o.FirstSeed),
 		}
 		switch {
+		case refusal != nil: // No list accepts it, so it must not look like an entry.
+			items[0] = id + " in " + display.Plural(o.Runs, "seed")
+			fresh = append(fresh, row{Label: "must fix", Items: items})
 		case c.TooFrequent(id):
 			share, _ := c.Known.Percentage(id)
 			why := "over three times the expected " + share.String()
@@ -45,7 +49,11 @@ func violationRows(c *sweep.Total) []row {
 		}
 	}
 	for _, entry := range c.UnseenKnown() {
-		unseen = append(unseen, row{Label: "not seen", Items: []string{entry + " is fixed or needs more seeds"}})
+		items := []string{entry + " is fixed or needs more seeds"}
+		if spec.Known(entry).CheckBuiltIn() != nil {
+			items = []string{entry + " is not a built-in rule", "and the client did not report it"}
+		}
+		unseen = append(unseen, row{Label: "not seen", Items: items})
 	}
 	return slices.Concat(known, unseen, fresh)
 }

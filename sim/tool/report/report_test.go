@@ -290,6 +290,21 @@ $`, text.String())
 	require.Len(t, r.Findings, onPage, "the page reaches every finding")
 }
 
+func TestOnlyAcceptableViolationsAreOfferedAsKnown(t *testing.T) {
+	c := &sweep.Total{Known: "orphan,orphans"}
+	c.Seeds, c.Violations = 10, map[string]sweep.Occurrences{
+		"lost-update": {Runs: 1}, "lost-update:ledger": {Runs: 10}, adapter.PropertyDeterminism + ":differs": {Runs: 1},
+	}
+	text := KnownText(c)
+	lines := regexp.MustCompile(`\S+=\S+`).FindAllString(text, -1)
+	known, err := spec.ParseKnown(strings.Join(lines, "\n"))
+	require.NoError(t, err)
+	require.Equal(t, spec.Known("lost-update:ledger=100.0%,lost-update=10.0%"), known)
+	require.Regexp(t, `must fix +client-determinism:differs in 1 seed`, text)
+	require.Contains(t, text, "orphan is fixed or needs more seeds")
+	require.Contains(t, text, "orphans is not a built-in rule")
+}
+
 func TestEditedCommentDoesNotReplaceTheExplanation(t *testing.T) {
 	f := sweep.Finding{Runs: 1, ReplayFile: filepath.Join(t.TempDir(), "a.replay")}
 	f.Example = sim.Result{Verdict: sim.Violation, Property: "cancel", Evidence: []string{"what happened"}}
