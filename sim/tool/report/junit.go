@@ -43,11 +43,16 @@ type junitTime float64
 // MarshalText formats t to the millisecond, without an exponent.
 func (t junitTime) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "%.3f", t), nil }
 
-// A junitProblem explains why a test case did not pass. We put the reproduction command, if any, in Message because
-// some JUnit viewers show only that field.
+// A junitProblem explains why a test case did not pass.
 type junitProblem struct {
 	Message string `xml:"message,attr"`
 	Text    string `xml:",chardata"`
+}
+
+// problemOf returns a problem whose message is the reproduction command, if there is one. Some viewers show only the
+// message, and GitLab shows only the text, so the text starts with the message.
+func problemOf(message, text string) *junitProblem {
+	return &junitProblem{Message: message, Text: strings.Trim(message+"\n\n"+text, "\n")}
 }
 
 // WriteJUnit writes the report as JUnit XML. A suite named "sweep" holds the overall verdict, the summary text and
@@ -56,7 +61,7 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 	overall := junitSuite{Name: "sweep"}
 	verdict := overall.testCase("verdict")
 	if len(r.Reasons) > 0 {
-		verdict.Error = &junitProblem{Message: strings.Join(r.Reasons, "; ")}
+		verdict.Error = problemOf(strings.Join(r.Reasons, "; "), "")
 		overall.Errors = 1
 	}
 	for _, t := range r.Totals {
@@ -91,13 +96,14 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 func findingsSuite(findings []sweep.Finding) junitSuite {
 	s := junitSuite{Name: "findings"}
 	for _, f := range findings {
-		problem := &junitProblem{Message: cmp.Or(f.Command, headline(&f)), Text: headline(&f) + ":\n" + details(&f)}
+		text := headline(&f) + ":\n" + details(&f)
+		problem := problemOf(cmp.Or(f.Command, headline(&f)), text)
 		switch c := s.testCase(f.ID + " of " + f.Example.ClientName() + onBuild(&f)); {
 		case f.Replay == session.Unreadable && c.Skipped == nil:
 			c.Skipped = problem
 			s.Skipped++
 		case !f.Fails():
-			c.Output += problem.Text
+			c.Output += text
 		case f.Example.Verdict == sim.Violation:
 			c.Failure = problem
 			s.Failures++

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"encoding/json"
 	"encoding/xml"
 	"fmt"
@@ -288,6 +289,30 @@ $`, text.String())
 		onPage += len(row.Findings)
 	}
 	require.Len(t, r.Findings, onPage, "the page reaches every finding")
+}
+
+// GitLab shows only the content of a failure or an error, and other viewers show only its message.
+func TestJUnitContentIncludesTheMessage(t *testing.T) {
+	total := &Total{Scenario: spec.Mix}
+	total.Summary.Scorecard[0] = summary.Tally{Checked: 9, Exercised: 5, Broken: 2, FirstSeed: 7}
+	r := &Report{
+		Reasons: []string{"a seed failed"}, Totals: []*Total{total}, Steps: []Step{{Name: "explore", Status: 1}},
+		Findings: []sweep.Finding{{Runs: 1, Command: "ticketsim run 7", Example: sim.Result{Verdict: sim.Violation}}},
+	}
+	var b strings.Builder
+	require.NoError(t, r.WriteJUnit(&b))
+	var junit struct {
+		Cases []junitCase `xml:"testsuite>testcase"`
+	}
+	require.NoError(t, xml.Unmarshal([]byte(b.String()), &junit))
+	problems := 0
+	for _, c := range junit.Cases {
+		if p := cmp.Or(c.Failure, c.Error); p != nil {
+			require.Contains(t, p.Text, p.Message, c.Name)
+			problems++
+		}
+	}
+	require.Equal(t, 4, problems)
 }
 
 func TestOnlyAcceptableViolationsAreOfferedAsKnown(t *testing.T) {

@@ -198,10 +198,10 @@ func scorecardSuite(name string, c *sweep.Total, findings []sweep.Finding) junit
 		case row.Status == summary.Held:
 			test.Output = row.result()
 		case row.Status == summary.Broken && !row.Known:
-			test.Failure = &junitProblem{Message: row.Command, Text: row.Statement + "\n" + row.result()}
+			test.Failure = problemOf(row.Command, row.Statement+"\n"+row.result())
 			s.Failures++
 		default:
-			test.Skipped = &junitProblem{Message: row.result()}
+			test.Skipped = problemOf(row.result(), "")
 			s.Skipped++
 		}
 	}

@@ -128,7 +128,7 @@ func stepsMarkdown(steps []Step) string {
 func stepsSuite(steps []Step) junitSuite {
 	suite := junitSuite{Name: "steps"}
 	for _, s := range steps {
-		problem := &junitProblem{Message: s.String(), Text: s.Output}
+		problem := problemOf(s.String(), s.Output)
 		c := suite.testCase(s.Name)
 		c.Time += junitTime(s.seconds)
 		suite.Time += junitTime(s.seconds)
