@@ -97,9 +97,20 @@ func specCommand(args []string, s sim.Spec, flags ...string) string {
 	return Command(append(args, flags...)...)
 }
 
-// Findings is like [sweep.Findings], but also sets each finding's Command.
+// Findings is like [sweep.Findings], but also sets each finding's Command, and reorders the findings that violate one
+// rule so that the shortest counterexample leads; see [sweep.CompareShown].
 func Findings(results ...*sweep.Result) []sweep.Finding {
-	findings := sweep.Findings(results...)
+	ranked := sweep.Findings(results...)
+	findings := slices.Clone(ranked)
+	for _, g := range groupsOf(ranked) {
+		byLength := slices.SortedStableFunc(slices.Values(g.members), func(a, b int) int {
+			return sweep.CompareShown(ranked[a], ranked[b])
+		})
+		for n, i := range g.members { // The group keeps its positions, so the most frequent rule still comes first.
+			findings[i] = ranked[byLength[n]]
+		}
+	}
+
 	for i := range findings {
 		findings[i].Command = cmp.Or(findingCommand(&findings[i]), leadingSweepCommand(&findings[i], results))
 	}

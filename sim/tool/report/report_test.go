@@ -291,6 +291,37 @@ $`, text.String())
 	require.Len(t, r.Findings, onPage, "the page reaches every finding")
 }
 
+func TestShortestRunLeadsItsRule(t *testing.T) {
+	finding := func(id string, runs uint64, steps int64) sweep.Finding {
+		property, _, _ := strings.Cut(id, ":")
+		example := sim.Result{Scenario: "calm", Verdict: sim.Violation, Property: property, Step: 100 - steps}
+		shrunk := example
+		shrunk.Step = steps
+		return sweep.Finding{ID: id, Runs: runs, Example: example, Recorded: &shrunk, Shrunk: true}
+	}
+	forged := finding("cancel:forged", 1, 2)
+	forged.FaultyServer = true
+	result := &sweep.Result{}
+	result.Findings = []sweep.Finding{
+		finding("cancel:long", 9, 21), finding("values:long", 8, 9), finding("cancel:short", 2, 13),
+		finding("values:short", 1, 5), forged,
+	}
+	leads := func() (ids []string) {
+		for _, g := range groupsOf(Findings(result)) {
+			ids = append(ids, g.ID)
+		}
+		return ids
+	}
+	require.Equal(t, []string{"cancel:short", "values:short"}, leads())
+
+	earlier := sim.Result{Seed: 7, Verdict: sim.Violation, Property: "cancel", Step: 12}
+	result.Replayed = []sweep.Finding{
+		{ID: "cancel:earlier", Replay: session.StillFails, ReplayFile: "a.replay", Example: earlier},
+	}
+	require.Equal(t, []string{"cancel:earlier", "values:short"}, leads())
+	require.Equal(t, "12 runs fail like an earlier finding", headline(&groupsOf(Findings(result))[0].Finding))
+}
+
 // GitLab shows only the content of a failure or an error, and other viewers show only its message.
 func TestJUnitContentIncludesTheMessage(t *testing.T) {
 	total := &Total{Scenario: spec.Mix}

@@ -62,7 +62,7 @@ func scoreRows(c *sweep.Total, findings []sweep.Finding) (rows []scoreRow) {
 // commandAmong returns the command of the first finding in which c's client violates the given rule, or "".
 func commandAmong(findings []sweep.Finding, c *sweep.Total, id string) string {
 	for _, f := range findings {
-		if f.Runs > 0 && f.Example.Property == id && f.Example.OnlyClient() == c.OnlyClient() {
+		if f.Fails() && f.Example.Property == id && f.Example.OnlyClient() == c.OnlyClient() {
 			return f.Command
 		}
 	}

@@ -26,7 +26,7 @@ func headline(f *sweep.Finding) string {
 // frequency says how often a finding failed, and names its example.
 func frequency(f *sweep.Finding) string {
 	example := fmt.Sprint("seed ", f.Example.Seed)
-	if f.Recorded != nil && !f.Shrunk {
+	if f.Replay != "" || f.Recorded != nil && !f.Shrunk {
 		example = "an earlier finding"
 	}
 	switch {

@@ -394,3 +394,38 @@ func TestFileNameMustBeUTF8(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorContains(t, r.Check(), `caf\xe9.replay" is not valid UTF-8; rename the file`)
 }
+
+func TestShardsShowTheShortestFile(t *testing.T) {
+	run := func(steps int64) sim.Result {
+		return sim.Result{Verdict: sim.Violation, Property: "match", Step: steps}
+	}
+	shard := func(f Finding) *Result {
+		r := &Result{Dir: t.TempDir()}
+		f.ID, f.ReplayFile = "match", "a.replay"
+		require.NoError(t, os.WriteFile(filepath.Join(r.Dir, f.ReplayFile), nil, 0o666))
+		if f.Runs > 0 {
+			r.Findings = []Finding{f}
+		} else {
+			r.Replayed = []Finding{f}
+		}
+		return r
+	}
+	shrunk := func(from, to int64) *Result {
+		return shard(Finding{Runs: 1, Example: run(from), Recorded: new(run(to)), Shrunk: true})
+	}
+	earlier := func(steps int64) *Result { return shard(Finding{Example: run(steps), Replay: session.StillFails}) }
+
+	for name, shards := range map[string]struct{ long, short *Result }{
+		"both shrunk":        {shrunk(50, 21), shrunk(90, 13)},
+		"both earlier":       {earlier(21), earlier(13)},
+		"earlier is shorter": {shrunk(50, 21), earlier(13)},
+		"earlier is longer":  {earlier(21), shrunk(90, 13)},
+	} {
+		for _, findings := range [][]Finding{Findings(shards.long, shards.short), Findings(shards.short, shards.long)} {
+			require.Len(t, findings, 1, name)
+			require.EqualValues(t, 13, findings[0].Shown().Length(), name)
+			require.Equal(t, shards.short.Dir, filepath.Dir(findings[0].ReplayFile), name)
+			require.Len(t, append(shards.long.Findings, shards.short.Findings...), int(findings[0].Runs), name)
+		}
+	}
+}

@@ -104,8 +104,42 @@ func (f *Finding) betterExample(g *Finding) bool {
 		cmp.Compare(f.Example.Seed, g.Example.Seed)) < 0
 }
 
+// CompareShown orders failing findings by how well their [Finding.Shown] runs explain a bug. The shortest run comes
+// first, unless it cannot be reproduced, may depend on a faulty server, or has a replay file without draws.
+func CompareShown(a, b Finding) int {
+	return cmp.Or(
+		trueFirst(session.Reproducible(&a.Example), session.Reproducible(&b.Example)),
+		trueFirst(!a.FaultyServer, !b.FaultyServer),
+		trueFirst(!a.SeedOnly, !b.SeedOnly),
+		cmp.Compare(a.Shown().Length(), b.Shown().Length()))
+}
+
+// betterShown is like betterExample, but for the findings of different sweeps, which may have been shrunk. The shortest
+// example does not always shrink to the shortest run.
+func (f *Finding) betterShown(g *Finding) bool {
+	order := CompareShown(*f, *g)
+	return order < 0 || order == 0 && f.betterExample(g)
+}
+
+// addFile records that a replay file failed with f's ID. If the file's run is the better one, f shows it.
+func (f *Finding) addFile(file *Finding) {
+	f.FailingFiles = append(f.FailingFiles, file.ReplayFile)
+
+	with := *f
+	with.ReplayFile, with.ReplayKnown, with.SeedOnly = file.ReplayFile, file.ReplayKnown, file.SeedOnly
+	with.Recorded, with.Shrunk, with.ShrinkNote = &file.Example, false, ""
+	if f.Runs > 0 && file.Replay == session.StillFails && CompareShown(with, *f) < 0 {
+		*f = with
+	}
+}
+
 // addFindings merges findings into s by ID.
 func (s *Sum) addFindings(findings ...Finding) {
+	s.mergeFindings((*Finding).betterExample, findings...)
+}
+
+// mergeFindings is like addFindings, but lets isBetter choose between two findings with the same ID.
+func (s *Sum) mergeFindings(isBetter func(f, g *Finding) bool, findings ...Finding) {
 	for _, f := range findings {
 		i, found := slices.BinarySearchFunc(s.Findings, f, compareIDs)
 		if !found {
@@ -116,7 +150,7 @@ func (s *Sum) addFindings(findings ...Finding) {
 
 		// Keep the finding with the better example and add the other finding's counts to it.
 		kept := &s.Findings[i]
-		if f.betterExample(kept) {
+		if isBetter(&f, kept) {
 			f.Scenarios = maps.Clone(f.Scenarios)
 			f, *kept = *kept, f
 		}

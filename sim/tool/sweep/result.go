@@ -208,7 +208,7 @@ func Findings(results ...*Result) (findings []Finding) {
 		sum := cmp.Or(seeded[r.Build], &Sum{})
 		seeded[r.Build] = sum
 		for _, f := range r.Total.Findings {
-			sum.addFindings(r.locate(f))
+			sum.mergeFindings((*Finding).betterShown, r.locate(f))
 		}
 		for _, f := range r.Unconfirmed {
 			sum.addUnconfirmed(r.locate(f))
@@ -223,13 +223,14 @@ func Findings(results ...*Result) (findings []Finding) {
 		findings = append(findings, seeded[build].Failures()...)
 	}
 
+	slices.SortStableFunc(replayed, CompareShown)
 	for _, f := range Ranked(replayed) {
 		i := slices.IndexFunc(findings, func(g Finding) bool { return g.ID == f.ID && g.Build == f.Build })
 		if i < 0 || !f.Fails() {
 			i, findings = len(findings), append(findings, f)
 		}
 		if f.Fails() {
-			findings[i].FailingFiles = append(findings[i].FailingFiles, f.ReplayFile)
+			findings[i].addFile(&f)
 		}
 	}
 	for i, f := range findings {
