@@ -89,6 +89,7 @@ func (c *reportCmd) print(t *tool, r *report.Report) {
 	}
 	fmt.Fprint(t.out, r.TablesText())
 	report.WriteFindings(t.out, r.Findings, r.FirstTimeline(), t.headline)
+	fmt.Fprint(t.out, r.BisectText())
 }
 
 // canRun reports whether f still fails and the flags permit running its client.

@@ -91,10 +91,15 @@ func KnownFlag(known spec.Known) []string {
 
 // specCommand returns a command that consists of args, the flags for s, and any extra flags.
 func specCommand(args []string, s sim.Spec, flags ...string) string {
+	return Command(slices.Concat(args, specFlags(s), flags)...)
+}
+
+// specFlags returns the arguments that pass s to ticketsim.
+func specFlags(s sim.Spec) (args []string) {
 	for _, setting := range s.Settings() {
 		args = append(args, "--"+setting.Name, setting.Value)
 	}
-	return Command(append(args, flags...)...)
+	return args
 }
 
 // Findings is like [sweep.Findings], but also sets each finding's Command, and reorders the findings that violate one

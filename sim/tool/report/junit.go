@@ -10,7 +10,6 @@ import (
 
 	"ticketing/sim"
 	"ticketing/sim/tool/session"
-	"ticketing/sim/tool/sweep"
 )
 
 // A junitSuite is a group of test cases.
@@ -72,7 +71,7 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 	}
 	overall.Time = verdict.Time
 
-	suites := []junitSuite{overall, findingsSuite(r.Findings)}
+	suites := []junitSuite{overall, r.findingsSuite()}
 	if len(r.Steps) > 0 {
 		suites = append(suites, stepsSuite(r.Steps))
 	}
@@ -93,10 +92,13 @@ func (r *Report) WriteJUnit(w io.Writer) error {
 
 // findingsSuite returns a suite with one test case per failure ID. A case passes if its finding no longer reproduces,
 // and is skipped if its replay file is unreadable.
-func findingsSuite(findings []sweep.Finding) junitSuite {
+func (r *Report) findingsSuite() junitSuite {
 	s := junitSuite{Name: "findings"}
-	for _, f := range findings {
+	for i, f := range r.Findings {
 		text := headline(&f) + ":\n" + details(&f)
+		if r.bisection != nil && r.bisection.finding == i {
+			text += r.BisectText()
+		}
 		problem := problemOf(cmp.Or(f.Command, headline(&f)), text)
 		switch c := s.testCase(f.ID + " of " + f.Example.ClientName() + onBuild(&f)); {
 		case f.Replay == session.Unreadable && c.Skipped == nil:

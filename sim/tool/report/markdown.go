@@ -68,7 +68,7 @@ func (r *Report) failuresMarkdown() string {
 	}
 	text := fmt.Sprintf("## %s: %s\n\n%s\n\n%s%s\n", verdict, escapeMarkdown(title(first)),
 		escapeMarkdown(r.foundText(&groups[0].Finding)), codeBlock(findingText(first, r.FirstTimeline())),
-		commandBlock(first))
+		commandBlock(first)) + r.bisectMarkdown()
 	if len(groups) == 1 {
 		return text
 	}

@@ -27,7 +27,7 @@ func Read(dirs []string, steps []Step, night string) (*Report, error) {
 	r := &Report{Night: night}
 	isOtherNight := func(id string) bool { return night != "" && id != night }
 
-	var counted, failed []*sweep.Result
+	var counted, failed, history []*sweep.Result
 	var origins []origin
 	for _, dir := range dirs {
 		numbers, err := sweep.ResultNumbers(dir)
@@ -47,7 +47,7 @@ func Read(dirs []string, steps []Step, night string) (*Report, error) {
 			case !isLatest && result.FailsNight():
 				failed = append(failed, result)
 			default:
-				r.addHistory(result)
+				history = append(history, result)
 			}
 			if !isLatest {
 				continue
@@ -76,7 +76,7 @@ func Read(dirs []string, steps []Step, night string) (*Report, error) {
 			counted = append(counted, result)
 			origins = append(origins, origin{result.Dir, result.Night, result.Began})
 		} else {
-			r.addHistory(result)
+			history = append(history, result)
 		}
 	}
 	for _, s := range steps {
@@ -91,6 +91,10 @@ func Read(dirs []string, steps []Step, night string) (*Report, error) {
 	r.setNight(origins)
 	r.addTotals(counted)
 	r.Findings = Findings(counted...)
+	r.bisection = findBisection(r.Findings, counted, history)
+	for _, result := range history {
+		r.addHistory(result)
+	}
 	slices.SortStableFunc(r.History, func(a, b Night) int { return b.Began.Compare(a.Began) })
 	return r, nil
 }
@@ -226,7 +230,7 @@ func (r *Report) addHistory(s *sweep.Result) {
 
 	n.Commits = addOnce(n.Commits, s.Commit)
 	for _, f := range sweep.Findings(s) {
-		if f.Fails() && !f.IsLimit() {
+		if isFailure(f) {
 			n.Findings = addOnce(n.Findings, f.ID)
 		}
 	}

@@ -81,9 +81,13 @@ function drawGroup({findings: [f, ...rest]}) {
     rest.map(other => [html('p', html('code', other.id), ': ', other.frequency), drawRun(other)]))];
 }
 
+const drawBisection = ({intro, commands, caveat}) =>
+  html('section.bisection', html('h2', 'Find the commit'), html('p', intro), command(commands), html('p', caveat));
+
 function drawFindings() {
   return [
     first && html('section.findings', title(first.name, first.found), html('pre', night.account), drawGroup(first)),
+    night.bisection && drawBisection(night.bisection),
     others.length > 0 && html('section.findings', title('Other failures', 'possibly from the same bug'),
       others.map(group => html('div.group', html('p', html('b', group.entry), ': ', group.title), drawGroup(group)))),
   ];

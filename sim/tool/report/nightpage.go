@@ -26,7 +26,8 @@ type sweepPageData struct {
 	Scorecards  []scorecard         `json:"scorecards"`
 	Groups      []groupRow          `json:"groups"`
 	Account     string              `json:"account"` // the first finding in full, if it fails
-	Past        []string            `json:"past"`    // see replayedLines
+	Bisection   *bisection          `json:"bisection"`
+	Past        []string            `json:"past"` // see replayedLines
 	ProbeRuns   map[string]probeRun `json:"probe_runs"`
 	Core        bool                `json:"core"`    // whether the core was swept; if so, its coverage is shown
 	Missing     []string            `json:"missing"` // required coverage probes that were never hit
@@ -66,7 +67,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	p := page{Title: "ticketsim: sweep report"}
 	data := sweepPageData{
 		Night: r.NightText(), Directories: r.directoryTable(), History: r.historyTable(),
-		JobSteps: r.Steps, ProbeRuns: probeRuns(r.Totals),
+		JobSteps: r.Steps, ProbeRuns: probeRuns(r.Totals), Bisection: r.bisection,
 	}
 
 	sum := &data.Total

@@ -44,6 +44,8 @@ type Report struct {
 
 	History []Night // earlier nightly runs, latest first; they never affect the verdict
 
+	bisection *bisection // nil if no finding can be bisected
+
 	pages [runPagesMax]*timeline.Timeline // by index in Findings; nil for a finding without a page; see DrawFindings
 }
 
