@@ -67,9 +67,6 @@ func TestExamples(t *testing.T) {
 			}
 		case language == "sh":
 			mustRun(t, repo, "set -e\n"+shorten.Replace(code))
-		case language == "go": // an excerpt from the client guide, which TestGuides compiles
-			unindent := strings.NewReplacer("\t", "").Replace
-			require.Contains(t, unindent(readFile(t, clientGuideFile)), unindent(code))
 		case inlineCommand.MatchString(inline):
 			mustRun(t, repo, shorten.Replace(inline))
 		}

@@ -26,7 +26,9 @@ var (
 	event     = regexp.MustCompile(`(?m)^[> ] *\d+ +\d+\.\d+  .*`)
 
 	// reproduce matches the command that reproduces the README's bug.
-	reproduce = regexp.MustCompile(`run \d+ --shrink`)
+	reproduce = regexp.MustCompile(`run \d+ [^\n]*--shrink`)
+	// findBug matches the README's commands that plant its bug and find it.
+	findBug = regexp.MustCompile(regexp.QuoteMeta(plantBug) + `\n\$ (.*)`)
 
 	// number matches a count, a time, a seed or a hash.
 	number = regexp.MustCompile(`\b[0-9a-f]*\d[0-9a-f]*([,.]\d+)*\b`)
@@ -112,7 +114,8 @@ func updateSeed(t *testing.T) {
 		return
 	}
 	seedUpdate.Do(func() {
-		printed, _ := shell(newCopy(t), plantBug+" && go run ./cmd/ticketsim sweep").Output()
+		sweep := findBug.FindStringSubmatch(readFile(t, readmeFile))[1]
+		printed, _ := shell(newCopy(t), plantBug+" && "+sweep).Output()
 		command := reproduce.FindString(string(printed))
 		require.NotEmpty(t, command, "%s", printed)
 		for _, document := range []string{readmeFile, manualFile} {
@@ -135,6 +138,23 @@ func TestDocumentsShowOneRun(t *testing.T) {
 		require.Equal(t, run, readFile(t, "../../.github/run-page.txt"), "run .ci/regenerate samples screenshot")
 	}
 	require.Empty(t, event.FindString(shrunkRun.ReplaceAllString(both, "")), "only a whole run can be checked")
+}
+
+// The README introduces shrinking with its sample, so that run must shrink, and leave nothing to explain away.
+func TestReadmeRunShrinks(t *testing.T) {
+	heading := regexp.MustCompile(`^shrunk from \d[\d,]{2,} steps to \d\d?; \d nodes?, 1 client; faults: [\w.-]+\n`)
+	require.Regexp(t, heading, shrunkRun.FindString(readFile(t, readmeFile)), "give the README's sweep other --seeds")
+}
+
+// The README's last section lists every document, apart from those that describe test data or feed the scorecard.
+func TestReadmeListsTheDocuments(t *testing.T) {
+	_, table, _ := strings.Cut(readFile(t, readmeFile), "\n## Documents\n")
+	tracked, err := shell("../..", "git ls-files '?*/*.md' ':!*/testdata/*' ':!sim/drivers/*/*'").Output()
+	require.NoError(t, err)
+	require.NotEmpty(t, tracked)
+	for name := range strings.FieldsSeq(string(tracked)) {
+		require.Contains(t, table, "]("+name+")")
+	}
 }
 
 func TestWithNumbersOf(t *testing.T) {
