@@ -37,7 +37,7 @@ type exploreCmd struct {
 	FaultBudget string   `placeholder:"N" help:"Set each of the scope's fault budgets to N, from 0 to 8."`
 
 	Jobs      jobsFlag `placeholder:"N" help:"Search on N threads (default: one per CPU)."`
-	MaxStates int      `default:"50,000,000" placeholder:"N" help:"Visit at most N states (default ${default})."`
+	MaxStates int      `default:"64,000,000" placeholder:"N" help:"Visit at most N states (default ${default})."`
 	MaxDepth  int      `default:"2,048" placeholder:"N" help:"Limit paths to N steps (default ${default})."`
 
 	Stats bool `help:"Print search statistics."`
@@ -45,7 +45,7 @@ type exploreCmd struct {
 }
 
 // Default values for --max-states and --max-depth. Keep them in sync with the struct tags above.
-const statesDefault, depthDefault = 50_000_000, 2048
+const statesDefault, depthDefault = 64_000_000, 2048
 
 // Run implements "ticketsim explore".
 func (c *exploreCmd) Run(t *tool) error {
