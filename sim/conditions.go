@@ -2,7 +2,8 @@ package sim
 
 import (
 	"fmt"
-	"strconv"
+	"strings"
+	"time"
 
 	"ticketing/model/trace"
 	"ticketing/sim/internal/cluster/config"
@@ -24,7 +25,7 @@ func conditionsOf(p *config.Params) (list []string) {
 	add(p.DriftPPM > 0, "node clocks drift by up to %s", ppmText(p.DriftPPM))
 	add(p.TimerLag > 0, "client timers fire up to %s late", trace.Span(p.TimerLag))
 	add(server.TimerLag > 0, "node timers fire up to %s late", trace.Span(server.TimerLag))
-	add(p.Uptime > 0, "clients have run for %d days", int(p.Uptime.Hours()/24))
+	add(p.Uptime > 0, "clients have run for %d days", int64(p.Uptime/(24*time.Hour)))
 	add(net.DelayMax > ideal.Net.DelayMax, "messages take up to %s", trace.Span(net.DelayMax))
 	add(server.Work.Max > ideal.Server.Work.Max, "commits take up to %s", trace.Span(server.Work.Max))
 	add(0 < net.Buffer && net.Buffer < smallBuffer, "a connection buffers %d bytes", net.Buffer)
@@ -37,4 +38,7 @@ func conditionsOf(p *config.Params) (list []string) {
 const smallBuffer = 1 << 16
 
 // ppmText formats parts per million as a percentage.
-func ppmText(ppm int64) string { return strconv.FormatFloat(float64(ppm)/1e4, 'f', -1, 64) + "%" }
+func ppmText(ppm int64) string {
+	number := strings.TrimRight(fmt.Sprintf("%d.%04d", ppm/10_000, ppm%10_000), "0")
+	return strings.TrimSuffix(number, ".") + "%"
+}

@@ -417,6 +417,6 @@ func TestBriefCountsAreAmongTheDetails(t *testing.T) {
 	var total sweep.Total
 	total.Summary.Histories = summary.Counts{summary.Linearizable: 70, summary.Vacuous: 5}
 	for _, detailed := range []bool{false, true} {
-		require.Contains(t, SummaryText(&total, detailed), "75 histories: 70 linearizable, 5 in which nobody got a lock")
+		require.Contains(t, SummaryText(&total, detailed), "75 histories: 70 linearizable, 5 with nothing to check")
 	}
 }

@@ -147,7 +147,7 @@ func countItems(counts summary.Counts, names []string, format func(uint64, strin
 
 // historyPhrases provides display text for the entries of summary.HistoryNames that are not self-explanatory.
 var historyPhrases = map[string]string{
-	summary.Vacuous:  "in which nobody got a lock",
+	summary.Vacuous:  "with nothing to check",
 	"violation":      "not linearizable",
 	"internal-error": "with an internal error",
 }

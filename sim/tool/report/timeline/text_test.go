@@ -22,7 +22,8 @@ func TestHeadingNamesADriftingClock(t *testing.T) {
 		for _, p := range s.Run.Parameters {
 			drifts = drifts || p.Name == "ClientPPM" && p.Value == "100000"
 		}
-		require.Equal(t, drifts, strings.Contains(headingOf(s), "no injected faults, but client clocks drift by up to 10%"))
+		const want = "no injected faults, but client clocks drift by up to 10%"
+		require.Equal(t, drifts, strings.Contains(headingOf(s), want))
 		return drifts
 	})
 }
