@@ -132,7 +132,8 @@ func (k *leaseCheck) wasHeld(ending client.Ending) (held, isKnown bool) {
 
 func (k *leaseCheck) describe(ending client.Ending) string {
 	began := k.attempts.began
-	return fmt.Sprintf("the lease is %v; counted from the start of its attempt, the function had to stop after %v and "+
-		"was done with the lock after %v, and Do returns %v after %v",
-		k.grant.Lease(), k.stopMost.Sub(began), k.grant.releasedAt.Sub(began), ending, time.Since(began))
+	return fmt.Sprintf("the lease is %v, or %v if the service's clock is fast; counted from the start of its "+
+		"attempt, the function had to stop after %v and was done with the lock after %v, and Do returns %v after %v",
+		k.grant.Lease(), k.grant.Lease()*999/1000, k.stopMost.Sub(began), k.grant.releasedAt.Sub(began), ending,
+		time.Since(began))
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"reflect"
 
 	"ticketing/client"
@@ -57,7 +58,8 @@ func checkOptions(env *guest.Env, core *demux.Options, drawn demux.Options) {
 	got, want := reflect.ValueOf(made), reflect.ValueOf(drawn)
 	for i := range got.NumField() {
 		if name := got.Type().Field(i).Name; !reflect.DeepEqual(got.Field(i).Interface(), want.Field(i).Interface()) {
-			fail(env, adapter.PropertyReports, "the core does not get the value of Options."+name)
+			fail(env, adapter.PropertyReports, "the core does not get the value of Options."+name,
+				fmt.Sprintf("it gets %q instead of %q", fmt.Sprint(got.Field(i)), fmt.Sprint(want.Field(i))))
 		}
 	}
 }

@@ -89,7 +89,7 @@ func (r *Recorder) plainEvidence(res *sim.Result) (evidence []Evidence) {
 //   - for a leaked slot, only the request's latest event, because the failing step may be unrelated;
 //   - the first event that differed when the run was repeated;
 //   - the input that the client received in the failing step;
-//   - the last event in or before the failing step.
+//   - the last event in or before the failing step, unless that is step 0.
 //
 // If none exists, it returns []int{0}.
 func (r *Recorder) locate(res *sim.Result) []int {
@@ -106,6 +106,9 @@ func (r *Recorder) locate(res *sim.Result) []int {
 
 	last := r.lastOfStep(res.Step)
 	n := r.findLast(last, func(e *trace.Event) bool { return e.Step == res.Step && isInput(e) })
+	if n == 0 && res.Step == 0 { // The client failed as it started, and the cluster's setup has no part in that.
+		return []int{0}
+	}
 	if n == 0 {
 		return []int{last}
 	}
