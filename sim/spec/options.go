@@ -113,9 +113,9 @@ func ParseOptions(list string) (parsed Options, err error) {
 	return parsed, nil
 }
 
-func (os *Options) add(item string) error {
+func (opts *Options) add(item string) error {
 	if item == othersDefault {
-		os.OthersDefault = true
+		opts.OthersDefault = true
 		return nil
 	}
 
@@ -124,11 +124,11 @@ func (os *Options) add(item string) error {
 	switch {
 	case i < 0:
 		return fmt.Errorf("%.40q is neither an option nor %s; see 'ticketsim list options'", item, othersDefault)
-	case slices.Contains(os.listed, options[i].name):
+	case slices.Contains(opts.listed, options[i].name):
 		return fmt.Errorf("%s is given twice", options[i].name)
 	}
-	os.listed = append(os.listed, options[i].name)
-	return options[i].parse(&os.Values, strings.TrimSpace(text))
+	opts.listed = append(opts.listed, options[i].name)
+	return options[i].parse(&opts.Values, strings.TrimSpace(text))
 }
 
 // check returns an error if the core would reject o for a reason other than its identity.
@@ -138,15 +138,15 @@ func check(o demux.Options) error {
 	return err
 }
 
-// Apply replaces the options in drawn that os fixes. It also resets a drawn option that conflicts with a fixed one, as
+// Apply replaces the options in drawn that opts fixes. It also resets a drawn option that conflicts with a fixed one, as
 // a short DialTimeoutMax does with a long DialTimeout.
-func (os Options) Apply(drawn *demux.Options) {
+func (opts Options) Apply(drawn *demux.Options) {
 	original := *drawn
 	for _, o := range options {
-		o.in(drawn).Set(o.in(&os.Values))
+		o.in(drawn).Set(o.in(&opts.Values))
 	}
 	for _, o := range options {
-		if os.OthersDefault || slices.Contains(os.listed, o.name) {
+		if opts.OthersDefault || slices.Contains(opts.listed, o.name) {
 			continue
 		}
 		if o.in(drawn).Set(o.in(&original)); check(*drawn) != nil {
@@ -155,15 +155,15 @@ func (os Options) Apply(drawn *demux.Options) {
 	}
 }
 
-// String returns os as a canonical list in the format accepted by [ParseOptions].
-func (os Options) String() string {
+// String returns opts as a canonical list in the format accepted by [ParseOptions].
+func (opts Options) String() string {
 	var items []string
 	for _, o := range options {
-		if slices.Contains(os.listed, o.name) {
-			items = append(items, o.item(&os.Values))
+		if slices.Contains(opts.listed, o.name) {
+			items = append(items, o.item(&opts.Values))
 		}
 	}
-	if os.OthersDefault {
+	if opts.OthersDefault {
 		items = append(items, othersDefault)
 	}
 	return strings.Join(items, ",")

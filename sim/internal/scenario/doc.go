@@ -25,7 +25,7 @@
 //   - Arrivals: usually each caller waits for its call to return. In some runs the workload is open-loop: acquires keep
 //     arriving at their own pace during an outage, until 32 calls are open.
 //   - Options: in 30% of runs, this module's client uses its default options, and faults last long enough to trigger
-//     the default timeouts. In the other runs it uses small tables and short timeouts.
+//     the default timeouts. In the other runs it uses small tables and short timeouts. Spec.Options overrides both.
 //   - Order: the leader may commit requests in any order, and a node may delay a reply so that later replies
 //     overtake it.
 //   - Durations: most delays are measured in milliseconds. In some runs, waits and leases last up to 65,535 s, backoffs
