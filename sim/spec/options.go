@@ -138,8 +138,8 @@ func check(o demux.Options) error {
 	return err
 }
 
-// Apply replaces the options in drawn that opts fixes. It also resets a drawn option that conflicts with a fixed one, as
-// a short DialTimeoutMax does with a long DialTimeout.
+// Apply replaces the options in drawn that opts fixes. It also resets a drawn option that conflicts with a fixed one,
+// as a short DialTimeoutMax does with a long DialTimeout.
 func (opts Options) Apply(drawn *demux.Options) {
 	original := *drawn
 	for _, o := range options {

@@ -4,8 +4,8 @@
 // help evaluate the limits, [Run] simulates a typical workload under several outages and measures what callers
 // experience. Simulated time and fixed seeds make the metrics the same on every machine.
 //
-// Every run has three nodes, eight keys and two clients. Each client serves eight callers.
-// Messages take 1 to 10 ms. The outage starts at 5 s and lasts 10 s, unless it is permanent. Callers stop at 30 s.
+// Every run has three nodes, eight keys and two clients. Each client serves eight callers. Messages take 1 to 10 ms.
+// The outage starts at 5 s and lasts 10 s, unless it is permanent. Callers stop at 30 s.
 //
 // Each caller idles for up to 500 ms, requests a lock with a maximum wait of either 1 s or 5 s, and holds the lock for
 // up to 200 ms. Leases last 10 s. The simulator may add a few seconds to a lease so that it can distinguish acquires
