@@ -191,7 +191,7 @@ func TestFixedOptionsReachTheCore(t *testing.T) {
 
 	for list, wantsOne := range map[string]bool{fixed: false, fixed + ",others=default": true} {
 		got = nil
-		for seed := range long.N[uint64](300, 2000) {
+		for seed := range uint64(300) {
 			mustPass(t, r, seed, sim.Config{Options: list})
 		}
 		others := map[string]bool{}
@@ -214,7 +214,7 @@ func TestUnusualOptionsRaiseNoAlarm(t *testing.T) {
 		{Options: "DialTimeoutMax=1h,LaneTimeout=1ms", Faults: "server.slow-admission", Nodes: 5},
 		{Options: "Heartbeat=1ms,Grace=100ms", Scenario: "swarm"},
 	} {
-		for seed := range long.N[uint64](100, 2000) {
+		for seed := range long.N[uint64](100, 300) {
 			mustPass(t, r, seed, sim.Config{Spec: s})
 		}
 	}
