@@ -37,15 +37,12 @@ type exploreCmd struct {
 	FaultBudget string   `placeholder:"N" help:"Set each of the scope's fault budgets to N, from 0 to 8."`
 
 	Jobs      jobsFlag `placeholder:"N" help:"Search on N threads (default: one per CPU)."`
-	MaxStates int      `default:"64,000,000" placeholder:"N" help:"Visit at most N states (default ${default})."`
-	MaxDepth  int      `default:"2,048" placeholder:"N" help:"Limit paths to N steps (default ${default})."`
+	MaxStates int      `default:"${states}" placeholder:"N" help:"Visit at most N states (default ${default})."`
+	MaxDepth  int      `default:"${depth}" placeholder:"N" help:"Limit paths to N steps (default ${default})."`
 
 	Stats bool `help:"Print search statistics."`
 	JSON  bool `name:"json" help:"Print one JSON object per scope, plus one for totals unless --scope is set."`
 }
-
-// Default values for --max-states and --max-depth. Keep them in sync with the struct tags above.
-const statesDefault, depthDefault = 64_000_000, 2048
 
 // Run implements "ticketsim explore".
 func (c *exploreCmd) Run(t *tool) error {
@@ -270,10 +267,10 @@ func (c *exploreCmd) command(scope string) string {
 	for _, s := range c.settings() {
 		args = append(args, "--"+s.Name, s.Value)
 	}
-	if c.MaxStates != statesDefault {
+	if c.MaxStates != explore.DefaultStates {
 		args = append(args, "--max-states", fmt.Sprint(c.MaxStates))
 	}
-	if c.MaxDepth != depthDefault {
+	if c.MaxDepth != explore.MaxDepth {
 		args = append(args, "--max-depth", fmt.Sprint(c.MaxDepth))
 	}
 	return report.Command(args...)

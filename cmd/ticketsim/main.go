@@ -38,6 +38,7 @@ import (
 	"ticketing/sim/adapter/core"
 	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/exit"
+	"ticketing/sim/tool/explore"
 	"ticketing/sim/tool/report"
 	"ticketing/sim/tool/session"
 )
@@ -159,6 +160,7 @@ func (t *tool) command(args []string) error {
 		kong.Vars{
 			"checks": checksFlagHelp, "client": clientFlagHelp, "faults": faultsFlagHelp,
 			"known": knownFlagHelp, "options": optionsFlagHelp, "shard": shardFlagHelp,
+			"states": display.FormatNumber(explore.DefaultStates), "depth": display.FormatNumber(explore.MaxDepth),
 		},
 		kong.ExplicitGroups(flagGroups),
 		kong.Bind(t), kong.Writers(t.out, t.stderr), kong.Exit(func(int) { exited = true }))

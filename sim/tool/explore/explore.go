@@ -22,6 +22,9 @@ import (
 // MaxDepth is the number of steps at which a path counts as a livelock.
 const MaxDepth = cluster.ScopeStepsMax
 
+// DefaultStates is the default for Options.StatesMax. It leaves the largest scope a quarter to spare.
+const DefaultStates = 64_000_000
+
 // CannotFail lists the invariants that the model checker cannot verify because its runs are too short. Only sweeps can
 // verify them:
 //
@@ -38,7 +41,6 @@ type Options struct {
 	// Workers is the number of search goroutines. The default is GOMAXPROCS.
 	Workers int
 	// StatesMax stops the search once it finds more than this many states. Each state takes about 20 bytes of memory.
-	// The default of 64 million leaves the largest scope a quarter to spare.
 	StatesMax int
 	// DepthMax limits the number of steps in a path. MaxDepth is both the default and the maximum. A lower limit forces
 	// the search to use a single worker, because the result then depends on the search order.
@@ -179,7 +181,7 @@ func Run(a *adapter.Adapter, s sim.Spec, o Options) (Report, error) {
 // check applies defaults to o and model-checks a cluster with parameters p. If it finds a violation, it searches again
 // for a short, deterministic counterexample.
 func check(newCluster func() *cluster.Cluster, p *config.Params, checks spec.Checks, o Options) Report {
-	o.StatesMax = cmp.Or(o.StatesMax, 64_000_000)
+	o.StatesMax = cmp.Or(o.StatesMax, DefaultStates)
 	o.DepthMax = min(cmp.Or(o.DepthMax, MaxDepth), MaxDepth)
 	o.Workers = cmp.Or(o.Workers, runtime.GOMAXPROCS(0))
 	if o.depthBounded() {
