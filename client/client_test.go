@@ -264,8 +264,12 @@ func TestInvalidOptions(t *testing.T) {
 		`Addrs[0] is "", not 1 to 191 bytes of UTF-8 without LF`: {Addrs: []string{""}, Dial: clienttest.DialTCP},
 		"ConnectTimeout is -1ns, not in 1ms..1h":                 {Addrs: a, ConnectTimeout: -1},
 
-		"ReplyStallMax is 1s, not in 2s..1h":  {Addrs: a, ReplyStall: 2 * time.Second, ReplyStallMax: time.Second},
-		"DialTimeoutMax is 1s, not in 2s..1h": {Addrs: a, DialTimeout: 2 * time.Second, DialTimeoutMax: time.Second},
+		"ReplyStallMax is 1s, not between ReplyStall (2s) and 1h": {
+			Addrs: a, ReplyStall: 2 * time.Second, ReplyStallMax: time.Second,
+		},
+		"DialTimeoutMax is 1s, not between DialTimeout (2s) and 1h": {
+			Addrs: a, DialTimeout: 2 * time.Second, DialTimeoutMax: time.Second,
+		},
 	} {
 		_, err := client.New(o)
 		require.EqualError(t, err, "client: Options."+text)

@@ -38,7 +38,7 @@ func TestInvalidOptions(t *testing.T) {
 		"MaxWrite=100":         "MaxWrite is 100, not in 256..16777216",
 		"Backoff.Lost=1s":      "not a range",
 		"Backoff.Lost=2s..1s":  "Backoff.Lost is 2s to 1s",
-		"DialTimeoutMax=500ms": "DialTimeoutMax is 500ms, not in 2s..1h",
+		"DialTimeoutMax=500ms": "DialTimeoutMax is 500ms, not between DialTimeout (2s) and 1h",
 	} {
 		_, err := ParseOptions(list)
 		require.ErrorContains(t, err, want, list)
