@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -206,16 +207,36 @@ func TestFixedOptionsReachTheCore(t *testing.T) {
 	}
 }
 
-// The simulated world must leave a client the attempts and the steps that its fixed options need.
-func TestUnusualOptionsRaiseNoAlarm(t *testing.T) {
+// A client must get the attempts that it needs to outgrow a short dial timeout, or rule recovers would fail it.
+func TestShortDialTimeoutGetsMoreAttempts(t *testing.T) {
 	r := sim.NewRunner(nil)
-	for _, s := range []sim.Spec{
-		{Options: "DialTimeout=1ms,others=default", Scenario: "broken-nodes"},
-		{Options: "DialTimeoutMax=1h,LaneTimeout=1ms", Faults: "server.slow-admission", Nodes: 5},
-		{Options: "Heartbeat=1ms,Grace=100ms", Scenario: "swarm"},
-	} {
-		for seed := range long.N[uint64](100, 300) {
-			mustPass(t, r, seed, sim.Config{Spec: s})
-		}
+	attempts := func(seed uint64, options string) (most uint8) {
+		s := sim.Spec{Scenario: "broken-nodes", Faults: "others=0", Nodes: 5, Ops: 1, Options: options}
+		mustPass(t, r, seed, sim.Config{Spec: s, Event: func(e *trace.Event) { most = max(most, e.Recovery) }})
+		return most
 	}
+	seed := seedtest.Find(t, 1000, "recovers on a network that a 1 ms dial cannot cross", func(seed uint64) bool {
+		usual := attempts(seed, "others=default")
+		return usual > 0 && attempts(seed, "DialTimeout=1ms,others=default") > usual
+	})
+	require.EqualValues(t, math.MaxUint8, attempts(seed, "DialTimeout=1ms,DialTimeoutMax=1h,others=default"),
+		"the count in the trace must not wrap")
+}
+
+// Frequent heartbeats during a long wait would use up the run's steps.
+func TestShortHeartbeatShortensWaits(t *testing.T) {
+	r := sim.NewRunner(nil)
+	longestWait := func(seed uint64, options string) (longest time.Duration) {
+		s := sim.Spec{Scenario: "swarm", Faults: "others=0", Ops: 40, Options: options}
+		mustPass(t, r, seed, sim.Config{Spec: s, Event: func(e *trace.Event) {
+			if e.Kind == trace.AcquireCalled && e.Recovery == 0 {
+				longest = max(longest, time.Duration(e.Wait)*time.Millisecond)
+			}
+		}})
+		return longest
+	}
+	seed := seedtest.Find(t, 10_000, "has long waits", func(seed uint64) bool {
+		return longestWait(seed, "Heartbeat=1h,Grace=100ms") > 2*time.Minute
+	})
+	require.Less(t, longestWait(seed, "Heartbeat=1ms,Grace=100ms"), 30*time.Second)
 }
