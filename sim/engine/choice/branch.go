@@ -18,5 +18,5 @@ func (b *Branch) Choose(label Label, n int) int {
 	if label.Stream != Scenario && b.prefix.next == len(b.prefix.draws) {
 		return b.rest.Choose(label, n)
 	}
-	return b.prefix.Choose(label, n)
+	return min(b.prefix.Choose(label, n), label.limit(n)-1)
 }

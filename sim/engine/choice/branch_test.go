@@ -38,3 +38,26 @@ func TestBranchReplaysPrefixThenDrawsAtRandom(t *testing.T) {
 	require.NotEqual(t, want, run(8))
 	require.Panics(t, func() { new(choice.Branch).Choose(labelRoute, 0) })
 }
+
+// Below binds the sources that make new runs, but not the replay of a recorded one.
+func TestBelowLimitsOnlyNewRuns(t *testing.T) {
+	sea := choice.Label{Stream: choice.Scenario, Name: "scenario.sea", Below: 2}
+	draws := []choice.Draw{{Name: sea.Name, N: 4, Value: 3}}
+
+	var r choice.Replay
+	r.Reset(draws)
+	require.Equal(t, 3, r.Choose(sea, 4))
+	require.Nil(t, r.Divergence())
+
+	var b choice.Branch
+	b.Reset(draws, 0)
+	require.Equal(t, 1, b.Choose(sea, 4))
+
+	drawn := map[int]bool{}
+	for seed := range uint64(100) {
+		var s choice.Seeded
+		s.Reset(seed)
+		drawn[s.Choose(sea, 4)] = true
+	}
+	require.Equal(t, map[int]bool{0: true, 1: true}, drawn)
+}

@@ -30,6 +30,17 @@ type Label struct {
 	// likely. If Probability is zero, the draw is uniform over all values. Sources that are not random, such as Replay,
 	// ignore this field.
 	Probability uint16
+	// Below, if positive, is a bound that [Seeded] and [Branch] keep the value under. Unlike a smaller n, it leaves the
+	// meaning of recorded draws alone, and Replay repeats them whatever their values.
+	Below int
+}
+
+// limit returns how many of n values a random source may choose from.
+func (l Label) limit(n int) int {
+	if l.Below > 0 {
+		return min(n, l.Below)
+	}
+	return n
 }
 
 // ProbOne represents a probability of 1. Probabilities are integers so that all platforms agree on them.

@@ -22,7 +22,7 @@ func (s *Seeded) Reset(seed uint64) {
 
 // Choose implements [Source], honoring label.Probability. The bias is at most n parts in 2^49.
 func (s *Seeded) Choose(label Label, n int) int {
-	if n <= 1 {
+	if n = label.limit(n); n <= 1 {
 		checkCount(n)
 		return 0
 	}
