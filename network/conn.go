@@ -10,8 +10,9 @@ type conn struct {
 	host       [2]Host
 	phase      [2]phase
 	dialResult dialResult
-	reset      bool    `state:"unexplored: the core does not distinguish a reset from the end of the stream"`
-	pipe       [2]pipe // pipe[s] carries what side s writes
+	leavesAt   clock.Time `state:"unexplored: no scope delays a dial"` // when the dial leaves the dialer
+	reset      bool       `state:"unexplored: the core does not distinguish a reset from the end of the stream"`
+	pipe       [2]pipe    // pipe[s] carries what side s writes
 	write      write
 }
 
@@ -82,6 +83,7 @@ func (k *conn) clear() {
 	k.host = [2]Host{}
 	k.phase = [2]phase{}
 	k.dialResult = resultNone
+	k.leavesAt = 0
 	k.reset = false
 	k.pipe[Dialer].clear()
 	k.pipe[Acceptor].clear()
@@ -97,6 +99,7 @@ func (k *conn) copyFrom(src *conn) {
 	k.host = src.host
 	k.phase = src.phase
 	k.dialResult = src.dialResult
+	k.leavesAt = src.leavesAt
 	k.reset = src.reset
 	k.pipe[Dialer].copyFrom(&src.pipe[Dialer])
 	k.pipe[Acceptor].copyFrom(&src.pipe[Acceptor])

@@ -9,12 +9,7 @@ import (
 // Dial starts connecting one host to another. It returns false if all connections are in use. The dialer later receives
 // EventOpened or EventClosed. The dial may also go unanswered, in which case the dialer must call Close.
 func (n *Net) Dial(q *clock.Queue, src choice.Source, from, to Host) (Conn, bool) {
-	return n.dial(q, src, from, to, false)
-}
-
-// DialLost is like Dial, but the dial never gets a response, even after Heal.
-func (n *Net) DialLost(q *clock.Queue, src choice.Source, from, to Host) (Conn, bool) {
-	return n.dial(q, src, from, to, true)
+	return n.DialAfter(q, src, from, to, 0)
 }
 
 // NextConn returns the connection that the next dial will use. It reports false if all are in use.
@@ -27,7 +22,9 @@ func (n *Net) NextConn() (Conn, bool) {
 	return 0, false
 }
 
-func (n *Net) dial(q *clock.Queue, src choice.Source, from, to Host, lost bool) (Conn, bool) {
+// DialAfter is like Dial, but the dial leaves the dialer only after the given delay, even if Heal is called. With a
+// delay of [clock.Never], the dial never gets a response.
+func (n *Net) DialAfter(q *clock.Queue, src choice.Source, from, to Host, delay clock.Time) (Conn, bool) {
 	c, ok := n.NextConn()
 	if !ok {
 		return 0, false
@@ -37,9 +34,10 @@ func (n *Net) dial(q *clock.Queue, src choice.Source, from, to Host, lost bool) 
 	k := &n.conns[c]
 	k.host = [2]Host{from, to}
 	k.phase[Dialer] = dialing
-	if !lost && n.fault(src, fault.DialHole, 1) == 0 {
+	if delay != clock.Never && n.fault(src, fault.DialHole, 1) == 0 {
 		k.phase[Acceptor] = dialing
-		n.armRemote(q, c, Dialer, slotAcceptor, n.delay(q.Now(), src))
+		k.leavesAt = q.Now() + delay
+		n.armRemote(q, c, Dialer, slotAcceptor, n.delay(k.leavesAt, src))
 	}
 	return c, true
 }

@@ -183,7 +183,7 @@ func (n *Net) delay(now clock.Time, src choice.Source) window {
 func (n *Net) armFrom(q *clock.Queue, c Conn, s Side) {
 	k := &n.conns[c]
 	if s == Dialer && k.phase[Acceptor] == dialing {
-		n.armRemote(q, c, s, slotAcceptor, n.normalWindow(q.Now()))
+		n.armRemote(q, c, s, slotAcceptor, n.normalWindow(max(q.Now(), k.leavesAt)))
 	}
 	if s == Acceptor && k.dialResult != resultNone && k.phase[Dialer] == dialing {
 		n.armRemote(q, c, s, slotDialer, n.normalWindow(q.Now()))

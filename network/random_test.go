@@ -21,6 +21,7 @@ func TestContract(t *testing.T) {
 	var counts probe.Counts
 	missed := counts.Take()
 	maps.DeleteFunc(missed, func(name string, _ uint64) bool { return !strings.HasPrefix(name, "net.") })
+	delete(missed, fault.SlowDial.String()) // The caller of DialAfter injects this fault.
 	defer func() { t.Log("probes not hit:", missed) }()
 
 	seedtest.Find(t, 10_000, "hits the remaining probes", func(seed uint64) bool {

@@ -20,13 +20,12 @@ var notConditions = map[string]string{
 	"the client, whose options the heading lists": "Traits Tuning Policy OwnerBase Entropy",
 	"it acts only through a fault, which the heading lists": "Rates Budgets Nemesis Net.Conns Net.Cuts Net.StallMin " +
 		"Net.StallMax Net.KeepAlive Server.Election Server.HoldReply Server.ChallengeDelay Server.Admission " +
-		"Server.SlowWork Server.BrokenNodes Server.GrantsOnly Server.NearMisses",
+		"Server.SlowFollowers Server.SlowWork Server.BrokenNodes Server.GrantsOnly Server.NearMisses",
 	"a name, a number or a design that an ideal cluster may have too": "Names Aliases OpShift Server.Addrs " +
 		"Server.Secret Server.ChallengeName Server.Wire04 Server.Fingerprint Server.Regrant Server.QueueDies " +
 		"Server.QueueLost Server.LeaseRestarts Server.WaitRestart Server.FirstToken Server.TokenGapMax " +
 		"Server.TokenStep",
-	"another parameter determines or bounds it": "Server.DriftPPM Net.DelayMin",
-	"no scenario changes it":                    "Net.Chunks Net.WroteMax",
+	"another parameter determines or bounds it": "Server.DriftPPM Net.DelayMin Net.Chunks Net.WroteMax",
 }
 
 // A new parameter must be described by conditionsOf, or be listed in notConditions.
@@ -46,7 +45,7 @@ func TestConditionsCoverEveryParameter(t *testing.T) {
 				continue
 			}
 			p = scenario.Baseline()
-			require.Empty(t, conditionsOf(&p))
+			require.Empty(t, conditionsOf(&p, Spec{}))
 			switch value := v.FieldByIndex(field.Index).Addr().Interface().(type) {
 			case *int:
 				*value = 3
@@ -56,8 +55,10 @@ func TestConditionsCoverEveryParameter(t *testing.T) {
 				*value = time.Hour
 			case *config.Window:
 				value.Max = time.Hour
+			case *config.SlowDial:
+				value.Delay = time.Hour
 			}
-			require.Len(t, conditionsOf(&p), 1, prefix+field.Name)
+			require.Len(t, conditionsOf(&p, Spec{}), 1, prefix+field.Name)
 		}
 	}
 }

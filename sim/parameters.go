@@ -16,13 +16,13 @@ import (
 )
 
 // headerOf returns the trace header for a run with parameters p.
-func headerOf(p config.Params, a *adapter.Adapter) *trace.Header {
+func headerOf(p config.Params, a *adapter.Adapter, s Spec) *trace.Header {
 	if !a.Tuned {
 		p.Tuning = nil // This client ignores tuning options.
 	}
 	h := p.Header()
 	h.Keys = slices.Clone(h.Keys)
-	h.Parameters, h.Conditions = listParameters(p), conditionsOf(&p)
+	h.Parameters, h.Conditions = listParameters(p), conditionsOf(&p, s)
 	if o, ok := p.Tuning.(*demux.Options); ok {
 		h.Options = changedOptions(*o)
 	}

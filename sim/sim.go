@@ -32,7 +32,7 @@ import (
 // only if c is invalid. To run many seeds or to test your own client, use a [Runner].
 func Run(seed uint64, c Config) (Result, error) { return NewRunner(nil).Run(seed, c) }
 
-// A Spec selects the scenario, client, checks, sizes, faults and options of a run. See [spec.Spec] for its fields.
+// A Spec selects the scenario, client, checks, sizes, faults, options and times of a run. See [spec.Spec].
 type Spec = spec.Spec
 
 // Client is the interface the simulator uses to drive a lock client. See [adapter.Client] for its methods.

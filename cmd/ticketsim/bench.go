@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"ticketing/sim"
 	"ticketing/sim/tool/bench"
 	"ticketing/sim/tool/display"
 	"ticketing/sim/tool/exit"
@@ -17,6 +18,8 @@ type benchCmd struct {
 	Options []string `sep:"none" placeholder:"LIST" help:"Options for the built-in client, such as Grace=3s,MaxHeld=64."`
 	Jobs    jobsFlag `placeholder:"N" help:"Run N parallel simulations (default: one per CPU)."`
 	JSON    bool     `name:"json" help:"Print the result as one JSON object."`
+
+	deploymentFlags `group:"deployment"`
 }
 
 const benchLegend = `
@@ -25,12 +28,12 @@ const benchLegend = `
   hung        acquires and releases that never returned
   expired     locks that expired instead of being released
   pause       longest time without a grant to any caller, averaged over the runs
-  dials       dials by both clients, averaged over the runs
+  dials       dials by all clients, averaged over the runs
 `
 
 // Run implements "ticketsim bench".
 func (c *benchCmd) Run(t *tool) error {
-	flags := specFlags{clientFlags: c.clientFlags, Options: c.Options}
+	flags := specFlags{clientFlags: c.clientFlags, Options: c.Options, deploymentFlags: c.deploymentFlags}
 	spec, err := flags.spec()
 	if err != nil {
 		return err
@@ -45,24 +48,27 @@ func (c *benchCmd) Run(t *tool) error {
 
 	p := t.begin(work{unit: "runs"})
 	rows, err := bench.Run(t.ctx, bench.Options{
-		Adapter: session.Debuggable(client), ClientOptions: spec.Options, Workers: c.Jobs.workers(), Progress: p.track,
+		Adapter: session.Debuggable(client), Spec: spec, Workers: c.Jobs.workers(), Progress: p.track,
 	})
 	p.end()
 	if err != nil {
 		return benchError(err)
 	}
 
+	settings := spec
+	settings.Scenario, settings.Client, settings.Driver = "", "", ""
 	if c.JSON {
 		t.encode(struct {
-			Client  string      `json:"client"`
-			Options string      `json:"options,omitempty"`
-			Rows    []bench.Row `json:"rows"`
-		}{spec.ClientName(), spec.Options, rows})
+			sim.Spec
+			Scenario string      `json:"scenario,omitempty"` // hides the Spec's, because each row has its own
+			Client   string      `json:"client"`
+			Rows     []bench.Row `json:"rows"`
+		}{Spec: settings, Client: spec.ClientName(), Rows: rows})
 		return nil
 	}
 	name := spec.ClientName()
-	if spec.Options != "" {
-		name += ", options " + spec.Options
+	for _, s := range settings.Settings() {
+		name += ", " + s.Name + " " + s.Value
 	}
 	fmt.Fprint(t.out, t.headline(
 		fmt.Sprintf("client %s, seeds 0..%d of each outage, in simulated time:", name, rows[0].Runs)))

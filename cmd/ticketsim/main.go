@@ -73,7 +73,8 @@ func (c *helpCmd) Run(t *tool) error { return t.command(append(c.Command, "--hel
 
 // flagGroups are the headings under which --help lists the flags that most users do not need.
 var flagGroups = []kong.Group{
-	{Key: "simulation", Title: "What to simulate and check:"},
+	{Key: "simulation", Title: "What to simulate and check (sizes and times vary by seed unless you set them):"},
+	{Key: "deployment", Title: "Your deployment (for the defaults, see cmd/ticketsim/BENCH.md):"},
 	{Key: "output", Title: "Output and automation:"},
 }
 

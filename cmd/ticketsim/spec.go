@@ -33,11 +33,19 @@ type simulationFlags struct {
 	Options  []string `sep:"none" placeholder:"LIST" help:"${options}"`
 	Checks   []string `sep:"none" placeholder:"LIST" help:"${checks}"`
 
-	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes (default: varies by seed)."`
-	Clients string `placeholder:"N" help:"Simulate 1 to 4 clients (default: varies by seed)."`
-	Keys    string `placeholder:"N" help:"Contend for 1 to 1000 keys (default: varies by seed)."`
-	Callers string `placeholder:"N" help:"Run 1 to 1000 concurrent callers per client (default: varies by seed)."`
-	Ops     string `placeholder:"N" help:"Run about N operations, up to 1000000 (default: varies by seed)."`
+	deploymentFlags
+	Ops string `placeholder:"N" help:"Run about N operations, up to 1000000."`
+}
+
+// deploymentFlags describe a cluster and its callers.
+type deploymentFlags struct {
+	Latency string `placeholder:"TIME" help:"Delay each message by a duration or a range, such as 200us or 20ms..40ms."`
+	Lease   string `placeholder:"TIME" help:"Ask for leases of this duration or range."`
+	Hold    string `placeholder:"TIME" help:"Hold each lock for this duration or range."`
+	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes."`
+	Clients string `placeholder:"N" help:"Simulate 1 to 4 clients."`
+	Keys    string `placeholder:"N" help:"Contend for 1 to 1000 keys."`
+	Callers string `placeholder:"N" help:"Run 1 to 1000 concurrent callers per client."`
 }
 
 const checksFlagHelp = "Comma-separated checks to run: linearizability, contract, policy, or individual rule names " +
@@ -88,7 +96,7 @@ func (f *specFlags) namedChecks() (named []spec.Checks) {
 	return named
 }
 
-// checkApplicable verifies that the requested checks, faults, options and sizes apply to the client under test.
+// checkApplicable verifies that the requested checks, faults, options, leases and sizes apply to the client under test.
 func (f *specFlags) checkApplicable(t *tool, s sim.Spec) error {
 	a, err := t.client(s, f.clientFlags)
 	if err != nil {
@@ -105,6 +113,7 @@ func (f *specFlags) checkApplicable(t *tool, s sim.Spec) error {
 	}{
 		{"faults", sim.Spec{Scenario: s.Scenario, Faults: s.Faults}},
 		{"options", sim.Spec{Options: s.Options}},
+		{"lease", sim.Spec{Lease: s.Lease}},
 		{"callers", sim.Spec{Callers: s.Callers}},
 		{"nodes", sim.Spec{Nodes: s.Nodes}},
 	} {

@@ -72,6 +72,14 @@ func TestStoredUnconfirmedFailure(t *testing.T) {
 	require.Contains(t, stdout.String(), want.ReplayFile)
 }
 
+// Commit ccc94a72 drew a network on which this file's options cannot work. No seed does, but the file keeps its own.
+func TestStoredRunKeepsItsNetwork(t *testing.T) {
+	var stdout, stderr strings.Builder
+	status := testTool(&stdout, &stderr).run([]string{"run", "testdata/stored/ccc94a72/rack.replay"})
+	require.Equal(t, exit.Passed, status, "%s", &stderr)
+	require.Regexp(t, `rack.replay: passed, hash (?s:.*)messages\s+take\s+up\s+to\s+128\s+ms`, stdout.String())
+}
+
 // Writing a stored file again shows whether reading it has lost anything.
 func TestStoredFilesAreReadWhole(t *testing.T) {
 	contents := func(name string) []byte {

@@ -66,7 +66,7 @@ type Traits struct {
 	// Regrant is true if the client relies on the server to answer a repeated acquire with the owner's existing grant.
 	Regrant bool
 	// Sockets is true if the client is a real process. The simulator then restricts itself to numeric loopback
-	// addresses, printable ASCII secrets, keys without whitespace or control characters, and latencies of at least a
+	// addresses, printable ASCII secrets, keys without whitespace or control characters, and draws latencies of at least a
 	// millisecond. The process adapter sets this field; clients do not declare it.
 	Sockets bool
 
@@ -96,8 +96,8 @@ type Traits struct {
 	// safe to underestimate this value.
 	Lane int
 	// SlowLeader is the longest handshake delay that the client tolerates. The client must eventually connect even if
-	// the leader takes this long to send every challenge. It is safe to underestimate this value. A client should
-	// declare more than the default only if its dial timeout grows between attempts.
+	// the leader, and perhaps every other node, takes this long to send every challenge. It is safe to underestimate
+	// this value. A client should declare more than the default only if its dial timeout grows between attempts.
 	SlowLeader Time
 	// CancelGrace is how long the client may keep a connection once cancelled acquires are its only requests. For this
 	// long after a cancellation, it may also close the connection on other callers, and a call whose request is being

@@ -71,6 +71,19 @@ type Spec struct {
 	//	others=default         the default for every unlisted option
 	Options string `json:"options,omitempty"`
 
+	// Latency, Lease and Hold are each a duration, such as "40ms", or a range, such as "20ms..40ms". If a field is
+	// empty, the seed chooses its value.
+	//
+	// Latency (1us to 1m) is the one-way delay of a message that no fault affects. Without it, the seed chooses only
+	// delays on which the client can work, given its Options or its declared bounds.
+	//
+	// Lease (1ms to 65535s) is the lease that callers ask for, and Hold (0s to 24h) the time from a grant to its
+	// release. Neither applies to the recovery phase. For a guest or a driver, and in a benchmark, the simulator rounds
+	// a lease up to seconds, and adds a few to tell concurrent acquires of one key apart.
+	Latency string `json:"latency,omitempty"`
+	Lease   string `json:"lease,omitempty"`
+	Hold    string `json:"hold,omitempty"`
+
 	// Calls and FaultBudget, if nonzero, resize a model-checking scope (see package explore). Calls (1 to 4) is the
 	// number of concurrent callers per client. FaultBudget (1 to 8, or [NoFaults]) overrides all of the scope's fault
 	// budgets.
@@ -95,7 +108,8 @@ func (s Spec) Canonical() (Spec, error) {
 		err = rates.checkNodes(s.Nodes)
 	}
 	options, optionsErr := ParseOptions(s.Options)
-	switch err := cmp.Or(err, optionsErr); {
+	times, timesErr := s.Times()
+	switch err := cmp.Or(err, optionsErr, timesErr); {
 	case err != nil:
 		return s, err
 	case s.Calls < 0 || s.Calls > callsMax:
@@ -107,6 +121,7 @@ func (s Spec) Canonical() (Spec, error) {
 	}
 
 	s.Faults, s.Options = rates.String(), options.String()
+	s.Latency, s.Lease, s.Hold = textOf(times.Latency), textOf(times.Lease), textOf(times.Hold)
 	s.Driver = strings.TrimRight(s.Driver, " ") // A replay file cannot store a space at the end of a line.
 	s.Scenario = cmp.Or(s.Scenario, Mix)
 	if s.Client == Core {
@@ -145,6 +160,7 @@ func (s *Spec) fields() []field {
 		{"scenario", &s.Scenario}, {"client", &s.Client}, {"driver", &s.Driver}, {"checks", &s.Checks},
 		{"nodes", &s.Nodes}, {"clients", &s.Clients}, {"keys", &s.Keys}, {"callers", &s.Callers}, {"ops", &s.Ops},
 		{"faults", &s.Faults}, {"options", &s.Options},
+		{"latency", &s.Latency}, {"lease", &s.Lease}, {"hold", &s.Hold},
 		{"calls", &s.Calls}, {"fault-budget", (*budget)(&s.FaultBudget)},
 	}
 }

@@ -32,10 +32,11 @@ func TestChecksText(t *testing.T) {
 func TestSettingsCoverSpec(t *testing.T) {
 	want := Spec{Scenario: "calm", Client: "./my/client", Checks: CheckInvariants,
 		Nodes: 5, Clients: 2, Keys: 3, Callers: 6, Ops: 70, Faults: "drop=0.2", Options: "Grace=3s",
-		Calls: 2, FaultBudget: NoFaults}
+		Latency: "1ms..2ms", Lease: "30s", Hold: "0s", Calls: 2, FaultBudget: NoFaults}
 	require.Len(t, want.Settings(), reflect.TypeFor[Spec]().NumField()-1, "a Spec has a client or a driver")
 	require.Equal(t, "calm, client ./my/client, checks invariants, nodes 5, clients 2, keys 3, callers 6, "+
-		"ops 70, faults drop=0.2, options Grace=3s, calls 2, fault-budget 0", want.Label())
+		"ops 70, faults drop=0.2, options Grace=3s, latency 1ms..2ms, lease 30s, hold 0s, calls 2, fault-budget 0",
+		want.Label())
 
 	var got Spec
 	for _, s := range want.Settings() {

@@ -26,11 +26,15 @@
 //     arriving at their own pace during an outage, until 32 calls are open.
 //   - Options: in 30% of runs, this module's client uses its default options, and faults last long enough to trigger
 //     the default timeouts. In the other runs it uses small tables and short timeouts. Spec.Options overrides both.
+//     Some dial timeouts are shorter than a healthy dial.
+//   - Speed: in most runs a message takes up to between 2 and 128 ms. In one run in twelve it takes under a
+//     millisecond, and in another up to a second. Some clusters take up to 128 ms for every commit.
 //   - Order: the leader may commit requests in any order, and a node may delay a reply so that later replies
 //     overtake it.
 //   - Durations: most delays are measured in milliseconds. In some runs, waits and leases last up to 65,535 s, backoffs
 //     reach an hour, and partitions last for days. Some servers reject a client for an entire burst, driving its
-//     backoff to the cap. Some callers ask to wait for hours but set a deadline only seconds away.
+//     backoff to the cap, and some do so for 300 dials. Some callers ask to wait for hours but set a deadline only
+//     seconds away.
 //   - Overlaps: an old connection can open, deliver data or end several seconds late, while newer connections are in
 //     use. Some runs use only a few distinct delays, so that many events coincide.
 //   - Counters: in some runs, clocks, owners, dial counters, tokens and operation IDs start near a 31-, 32-, 53-, 63-
@@ -41,10 +45,14 @@
 //   - The wire: owners, tokens and durations contain line feeds, reads end at any byte, and nodes send keep-alives. A
 //     challenge can be late, malformed or missing, and a client can have the wrong secret.
 //   - Broken nodes: a minority of nodes may freeze or stay down permanently, reply to everything with an error, or pass
-//     the leader check and then fail every request. A node may also be slow for an entire burst. The leader may be slow
-//     to send its challenge for the entire run, up to the delay that the client claims to tolerate. After the recovery
+//     the leader check and then fail every request. A node may also be slow for an entire burst. After the recovery
 //     phase has used a connection for every kind of reply, the leader may freeze during a long wait.
+//   - Slow connections: dials or challenges may be slow for the entire run, at one node or at all, up to the delay that
+//     the client's bounds allow. During bursts, a dial may take a minute.
 //   - Faults: each fault is disabled, rare or frequent in a given run (swarm testing). Package fault lists them all.
+//
+// A run is never milder than a correct client needs, except to save time. "What a sweep does not find" in sim/README.md
+// lists what no run has; keep it current.
 //
 // Coverage probes count rare situations. A long sweep fails if any probe is never hit.
 package scenario

@@ -285,6 +285,8 @@ func removeCauses(p *builder, othersOff bool, rates map[fault.Fault]spec.Rate) {
 		p.NoExpiry = true
 		hold := &p.Workload.Hold
 		*hold = window(min(hold.Min, 200*ms), min(hold.Max, 200*ms))
+		p.setLatency(p.Net.DelayMin, min(p.Net.DelayMax, ordinaryDelayMax))
+		p.Server.Work.Max = min(p.Server.Work.Max, ordinaryWorkMax)
 	}
 	if turnedOff(fault.Overflow) {
 		p.Net.Buffer = 1 << 20

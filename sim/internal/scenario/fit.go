@@ -55,15 +55,16 @@ func fit(p *builder) {
 
 	if !p.IsScope() {
 		p.Entropy = uint64(p.choose("scenario.entropy", 1<<16))
-		mayRecover := hasFaults(p) && !p.FirstCall && !p.isOutage() &&
+		isHindered := hasFaults(p) || p.slowWorld || p.dialsPerTrip > 0
+		mayRecover := isHindered && !p.FirstCall && !p.isOutage() &&
 			p.Rates[fault.WrongSecret] == 0 && p.Rates[p.breaks] == 0
 		// The recovery phase checks that every client still works at the end of the run. Without it, we could miss a
 		// stuck client in these cases:
 		//
-		//   - The leader is slow to accept clients. No other check catches a client that redials forever.
+		//   - Connecting is slow. No other check catches a client that redials forever.
 		//   - The leader is broken. A short run often ends before the client uses up the retries that the contract
 		//     allows.
-		mayGetStuck := p.Rates[fault.SlowAdmission] > 0 || p.Rates[fault.BreakLeader] > 0 && !a.Tuned
+		mayGetStuck := p.hasSlowConnections() || p.Rates[fault.BreakLeader] > 0 && !a.Tuned
 		// Runs without a recovery phase close each client as soon as its callers finish, possibly during a fault burst.
 		p.Recovery = mayRecover && (p.chooseRarely("scenario.recovery", 2, 3*choice.ProbOne/4) == 1 || mayGetStuck)
 
@@ -81,6 +82,10 @@ func fit(p *builder) {
 		fitRecovery(p)
 	}
 	p.Net.Conns = min(p.Net.Conns, network.MaxConns)
+	if !p.IsScope() {
+		slowConnections(p)
+		completeNetwork(p)
+	}
 
 	// Allow for up to three sequential calls per round plus Close, on a client clock running at about half speed.
 	p.QuiescentIn += 8 * p.Overrun()
@@ -126,7 +131,7 @@ func fitRecovery(p *builder) {
 	p.Crowd = min(p.Crowd, cmp.Or(p.given.Callers, p.Crowd))
 
 	// The leader may freeze before the client's first heartbeat, or after several.
-	if p.Nodes >= 3 && p.Rates[fault.SilentNode] > 0 && p.rarely("scenario.freeze", 2) {
+	if hasFaults(p) && p.Nodes >= 3 && p.Rates[fault.SilentNode] > 0 && p.rarely("scenario.freeze", 2) {
 		p.FreezeIn = p.logUniform("scenario.freeze-in", 250*ms, 32*time.Second)
 		p.FreezeCalls = 1
 		if p.rarely("scenario.freeze-open-loop", 6) {
@@ -135,10 +140,7 @@ func fitRecovery(p *builder) {
 	}
 
 	if !p.adapter.Tuned {
-		// We cannot change a third-party client's timeouts, so make the network fast enough that they do not expire.
-		// The delay must be well below the shortest timeout, because connecting takes up to five messages.
-		p.Net.DelayMax = min(p.Net.DelayMax, max(ms, p.Traits.ShortestTimeout/32))
-		p.Net.DelayMin = min(p.Net.DelayMin, p.Net.DelayMax)
+		fitLatencyToBounds(p)
 		p.Net.Conns += p.Clients * max(p.Crowd, p.FreezeCalls) // The client may dial once per call.
 	}
 }
@@ -183,7 +185,7 @@ func fitProcess(p *builder) {
 	if !p.patient {
 		limitBurst(p, 12*time.Second)
 	}
-	p.Net.DelayMax = max(p.Net.DelayMax, 10*ms)
+	p.setLatency(p.Net.DelayMin, max(p.Net.DelayMax, 10*ms))
 }
 
 // wire04CallersMax limits the callers on wire 0.4, where each acquire uses a unique lease, which must fit in a byte.
@@ -224,7 +226,9 @@ func limitWork(p *builder) {
 	if !p.crowded {
 		p.Callers = cmp.Or(p.given.Callers, min(p.Callers, 32))
 	}
-	p.Ops = cmp.Or(p.given.Ops, min(p.Ops, 4096))
+	if !p.isOutage() { // An outage ends after a fixed time.
+		p.Ops = cmp.Or(p.given.Ops, min(p.Ops, 4096))
+	}
 	limitIdleTime(p)
 }
 
@@ -232,7 +236,7 @@ func limitWork(p *builder) {
 // which makes long waits slow to simulate.
 func limitIdleTime(p *builder) {
 	// A minimum latency ensures that time advances even if the client redials in a tight loop.
-	p.Net.DelayMin = max(p.Net.DelayMin, ms)
+	p.setLatency(max(p.Net.DelayMin, ms), p.Net.DelayMax)
 	if p.patient {
 		return
 	}

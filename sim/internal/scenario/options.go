@@ -50,8 +50,8 @@ func stragglers(p *builder) {
 	p.Workload.Think = window(0, time.Duration(min(p.Callers, 64))*time.Second)
 }
 
-// longestConnect returns a dial timeout that is long enough for a healthy node. Dialing and completing the handshake
-// takes up to five messages and a commit, and the client's clock may run fast.
+// longestConnect returns a dial timeout that is long enough for a healthy node. It is twice the four messages and the
+// commit of our client's dial and handshake, because the client's clock may run fast.
 func (p *builder) longestConnect() time.Duration { return 8*p.Net.DelayMax + 2*p.Server.Work.Max }
 
 // completeOptions sets the options that depend on other scenario parameters. It leaves zero values unchanged, because
@@ -64,16 +64,27 @@ func completeOptions(p *builder) {
 	}
 
 	// Use low caps for the dial and reply timeouts, because most fault bursts are too short to reach the default caps.
-	// SlowAdmission needs a higher cap: the client may have to double its dial timeout several times to connect.
+	// Slow connections need a higher cap: the client may have to double its dial timeout several times to connect.
 	growth := time.Duration(3)
-	if p.Rates[fault.SlowAdmission] > 0 {
+	if p.hasSlowConnections() {
 		growth = 16
 	}
 	o.DialTimeoutMax = min(growth*o.DialTimeout, time.Hour)
+	if o.DialTimeout != 0 && p.dialsPerTrip > 0 { // No dial can succeed until the timeout has grown.
+		o.DialTimeout = min(o.DialTimeout, max(ms, 2*p.Net.DelayMax/p.dialsPerTrip))
+	}
+
+	// The reply timeout does not grow, so it must outlast a round trip. Replies may still be overdue after Grace.
+	if reply := 3 * (p.Net.DelayMax + p.Server.Work.Max); p.slowWorld && o.ReplyStall != 0 {
+		o.ReplyStall = max(o.ReplyStall, reply)
+		if p.fixed.Values.ReplyStall != 0 {
+			o.Grace = max(o.Grace, reply)
+		}
+	}
 	o.ReplyStallMax = min(2*o.ReplyStall, time.Hour)
 
 	// Limit the number of heartbeats per wait, because each one takes several steps.
-	if o.Heartbeat != 0 {
+	if o.Heartbeat != 0 && !p.manyHeartbeats {
 		o.Heartbeat = max(o.Heartbeat, min(time.Duration(p.Workload.WaitsMax)*ms/16, time.Hour))
 	}
 }
@@ -91,27 +102,13 @@ func CheckOptions(s spec.Spec, a *adapter.Adapter) error {
 	return nil
 }
 
-// overrideOptions applies the user-specified client options. The network keeps its delays, even if they exceed a fixed
-// timeout, because the user wants to know what the client does then.
-func overrideOptions(p *builder, fixed spec.Options) {
-	fixed.Apply(&p.Core)
+// overrideOptions applies the user-specified client options.
+func overrideOptions(p *builder) {
+	p.fixed.Apply(&p.Core)
 	o := p.options()
-	p.SlowConnect = o.DialTimeout < p.longestConnect()
 
 	// Each heartbeat takes several steps, and completeOptions can no longer make them rarer, so shorten the waits.
 	if !p.patient {
 		limitWaits(p, max(20*time.Second, 64*(o.Heartbeat+o.Grace)))
 	}
-}
-
-// slowAdmission chooses how long the leader delays each handshake, up to the longest delay the client claims to
-// tolerate (its SlowLeader trait).
-//
-// If the delay exceeds the dial timeout, the client must keep raising the timeout until it connects. Dialing other
-// nodes in between must not undo that progress. To test this, we often break some of the other nodes too.
-func slowAdmission(p *builder) {
-	longest := p.adapter.Traits(&p.Core).WithDefaults().SlowLeader
-	p.Server.Admission = longest / p.logUniform[time.Duration]("scenario.admission", 1, 8)
-	p.SlowConnect = true
-	p.Server.BrokenNodes = max(p.Server.BrokenNodes, p.choose("scenario.admission-broken", 3))
 }

@@ -36,7 +36,11 @@ var Outages = [...]Scenario{
 
 // outage returns a scenario that injects the given faults with probability 1/n per opportunity. The nemesis acts once.
 func outage(name, about string, n uint16, faults ...fault.Fault) Scenario {
-	return Scenario{Name: name, About: about, draw: func(p *builder) {
+	nodes := 1
+	for _, f := range faults {
+		nodes = max(nodes, f.Row().Nodes)
+	}
+	return Scenario{Name: name, About: about, Nodes: nodes, draw: func(p *builder) {
 		ordinaryUse(p)
 		for _, f := range faults {
 			p.Rates[f] = oneIn(n)
@@ -48,10 +52,10 @@ func outage(name, about string, n uint16, faults ...fault.Fault) Scenario {
 // within the limits of every kind of client, so all clients are measured on the same workload.
 func ordinaryUse(p *builder) {
 	p.Nodes, p.Clients, p.Callers, p.keys = 3, 2, 8, 8
-	p.Ops, p.long = 4096, true // more than the callers can complete in time
+	p.long = true
 	p.LastCallAt = OutageCallsEnd
 	p.Core = demux.Options{Jitter: 0x5eed}
-	p.Net.DelayMin, p.Net.DelayMax = ms, 10*ms
+	p.setLatency(ms, 10*ms)
 	p.Net.Conns = 64 // enough that no client runs out of connections
 	p.Net.StallMin = 2 * time.Second
 
@@ -70,6 +74,12 @@ func ordinaryUse(p *builder) {
 	n.OnceAt, n.Burst = outageBegins, window(outageLasts, outageLasts)
 	n.Budget, n.Every = 1, window(ms, 100*ms)
 	clear(p.Rates[:])
+}
+
+// sizeOutage gives the callers more operations than they can complete in time, and the network a chunk for each.
+func sizeOutage(p *builder) {
+	p.Ops = 320 * p.Clients * p.Callers
+	p.Net.Chunks = max(8, p.Callers)
 }
 
 // isOutage reports whether the run is one of [Outages].

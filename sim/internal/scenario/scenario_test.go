@@ -103,7 +103,7 @@ func TestParamsAreConsistent(t *testing.T) {
 		}
 		require.False(t, p.IsScope())
 		require.Positive(t, p.Nemesis.Burst.Max)
-		require.Greater(t, p.Policy.DialTimeout, 5*p.Net.DelayMax)
+		require.Greater(t, p.Policy.DialTimeoutMax, 5*p.Net.DelayMax)
 		require.Less(t, 2*p.Server.BrokenNodes, p.Nodes)
 		require.LessOrEqual(t, max(p.Workload.WaitsMax, p.Workload.LeaseMax), uint32(millisMax))
 		require.LessOrEqual(t, p.Workload.LeaseMin, p.Workload.LeaseMax)

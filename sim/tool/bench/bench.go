@@ -4,8 +4,9 @@
 // help evaluate the limits, [Run] simulates a typical workload under several outages and measures what callers
 // experience. Simulated time and fixed seeds make the metrics the same on every machine.
 //
-// Every run has three nodes, eight keys and two clients. Each client serves eight callers. Messages take 1 to 10 ms.
-// The outage starts at 5 s and lasts 10 s, unless it is permanent. Callers stop at 30 s.
+// Unless [Options.Spec] says otherwise, every run has three nodes, eight keys and two clients. Each client serves eight
+// callers. Messages take 1 to 10 ms. The outage starts at 5 s and lasts 10 s, unless it is permanent. Callers stop at
+// 30 s.
 //
 // Each caller idles for up to 500 ms, requests a lock with a maximum wait of either 1 s or 5 s, and holds the lock for
 // up to 200 ms. Leases last 10 s. The simulator may add a few seconds to a lease so that it can distinguish acquires
@@ -43,8 +44,9 @@ const (
 type Options struct {
 	// Adapter is the client to measure. Wrap it with session.Isolate to protect Run from client hangs and crashes.
 	Adapter *adapter.Adapter
-	// ClientOptions sets options of this module's client; see [spec.Spec.Options]. The others have their defaults.
-	ClientOptions string
+	// Spec sets the client's options, and the sizes and times of the workload. Options that it does not list have their
+	// defaults. Its Scenario and Checks are ignored.
+	Spec spec.Spec
 	// Workers is the number of concurrent simulations and must be at least 1. It does not affect the metrics.
 	Workers int
 	// Progress, if not nil, is called at the start and after each run. It is never called concurrently.
@@ -71,8 +73,8 @@ func (e *RunError) Error() string {
 	return fmt.Sprintf("seed %d of %s cannot be measured: %s", e.Result.Seed, e.Result.Scenario, e.Result.ID())
 }
 
-// Run runs the benchmark and returns one row per outage. It can fail with the context's error, a [*RunError], or an
-// error wrapping session.ErrWorker or a host.Limit.
+// Run runs the benchmark and returns one row for each outage that the cluster has enough nodes for. It can fail with
+// the context's error, a [*RunError], or an error wrapping session.ErrWorker or a host.Limit.
 func Run(ctx context.Context, o Options) ([]Row, error) {
 	seeds := coreSeeds
 	if o.Adapter.Cost > 1 || o.Adapter.Driver != "" {
@@ -80,8 +82,11 @@ func Run(ctx context.Context, o Options) ([]Row, error) {
 	}
 	var jobs []job
 	for _, s := range &scenario.Outages {
+		if o.Spec.Nodes != 0 && o.Spec.Nodes < s.Nodes {
+			continue
+		}
 		for seed := range uint64(seeds) {
-			jobs = append(jobs, job{Outage: s.Name, Options: o.ClientOptions, Seed: seed})
+			jobs = append(jobs, job{Spec: scenario.With(o.Spec, s.Name), Seed: seed})
 		}
 	}
 	results, err := runAll(ctx, o, jobs)
@@ -89,7 +94,7 @@ func Run(ctx context.Context, o Options) ([]Row, error) {
 		return nil, err
 	}
 
-	rows := make([]Row, len(scenario.Outages))
+	rows := make([]Row, len(jobs)/seeds)
 	for i, m := range results {
 		if m.Result.Fails() {
 			return nil, &RunError{Result: m.Result}
@@ -142,7 +147,7 @@ func runAll(ctx context.Context, o Options, jobs []job) ([]measurement, error) {
 					break
 				}
 				if results[i], err = jobs[i].runOn(r); err != nil {
-					return fmt.Errorf("%w (in seed %d of %s)", err, jobs[i].Seed, jobs[i].Outage)
+					return fmt.Errorf("%w (in seed %d of %s)", err, jobs[i].Seed, jobs[i].Spec.Scenario)
 				}
 				if results[i].Result.Fails() {
 					failed.Store(true)
@@ -158,9 +163,8 @@ func runAll(ctx context.Context, o Options, jobs []job) ([]measurement, error) {
 // A job is a single run. It implements [worker.Batch] so that the worker process sends back just the metrics rather
 // than the whole trace.
 type job struct {
-	Outage  string
-	Options string
-	Seed    uint64
+	Spec spec.Spec
+	Seed uint64
 }
 
 // A measurement is the result of a job.
@@ -198,7 +202,9 @@ func (j job) runOn(r *worker.Runner) (measurement, error) {
 func (j job) Run(r, _ *worker.Runner) (any, error) { return j.measure(r) }
 
 func (j job) config() sim.Config {
-	return sim.Config{Scenario: j.Outage, Options: j.Options, Checks: spec.CheckContract, Known: tolerated}
+	c := sim.Config{Spec: j.Spec, Known: tolerated}
+	c.Checks = spec.CheckContract
+	return c
 }
 
 func (j job) measure(r *worker.Runner) (measurement, error) {

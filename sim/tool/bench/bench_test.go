@@ -233,7 +233,8 @@ func TestBrokenRuleIsNamed(t *testing.T) {
 			e.Outcome = demux.NotSent
 		}
 	})
-	results, err := runAll(t.Context(), Options{Adapter: lies, Workers: 1}, []job{{Outage: "lost-replies"}})
+	jobs := []job{{Spec: sim.Spec{Scenario: "lost-replies"}}}
+	results, err := runAll(t.Context(), Options{Adapter: lies, Workers: 1}, jobs)
 	require.NoError(t, err)
 	require.False(t, results[0].Result.Fails())
 
@@ -250,7 +251,8 @@ func TestRuleBrokenBeforeTheOutageIsNamed(t *testing.T) {
 			e.Outcome, lied = demux.NotFound, true
 		}
 	})
-	results, err := runAll(t.Context(), Options{Adapter: liesOnce, Workers: 1}, []job{{Outage: "reset"}})
+	jobs := []job{{Spec: sim.Spec{Scenario: "reset"}}}
+	results, err := runAll(t.Context(), Options{Adapter: liesOnce, Workers: 1}, jobs)
 	require.NoError(t, err)
 	require.NotEmpty(t, results[0].Result.Violations)
 

@@ -114,6 +114,7 @@ func (cs *Clients) dial(c int, e *adapter.Effect) {
 	cs.env.Emit()
 	cs.hitDialProbe(c)
 	cs.dials++
+	cs.env.CountDial()
 
 	k := cs.addConn(c, e.Conn)
 	if node == trace.None {

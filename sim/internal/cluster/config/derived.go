@@ -8,16 +8,16 @@ import (
 	"ticketing/sim/engine/clock"
 )
 
-// maxCallers is the maximum number of callers per client, enforced by Check. Like the size limits in package trace, it
+// MaxCallers is the maximum number of callers per client, enforced by Check. Like the size limits in package trace, it
 // keeps tables small and ensures that indices fit in an event's fields.
-const maxCallers = 2048
+const MaxCallers = 2048
 
 // Check panics if a size in p is out of bounds.
 func (p *Params) Check() {
 	within := func(n, limit int) bool { return 1 <= n && n <= limit }
 	ok := within(p.Nodes, trace.MaxNodes) &&
 		within(p.Clients, trace.MaxClients) &&
-		within(p.Callers, maxCallers) && p.Crowd < maxCallers &&
+		within(p.Callers, MaxCallers) && p.Crowd < MaxCallers &&
 		within(len(p.Keys), trace.MaxKeys) &&
 		p.Ops >= 0
 	if !ok {

@@ -6,6 +6,8 @@
 package config
 
 import (
+	"fmt"
+
 	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
@@ -143,6 +145,8 @@ type ServerParams struct {
 	HoldReply      Window     // delay added by the HoldReply fault
 	ChallengeDelay Window     // delay added by the LateChallenge fault
 	Admission      clock.Time // how long the leader delays its challenge under the SlowAdmission fault
+	SlowFollowers  bool       // SlowAdmission affects the other nodes too
+	SlowDial       SlowDial   // which dials the SlowDial fault affects
 	SlowWork       clock.Time // time per commit on a slow node; if 0, chosen at random for each slowdown
 	BrokenNodes    int        // number of followers broken from the start; must be a minority of the nodes
 
@@ -151,10 +155,32 @@ type ServerParams struct {
 	NearMisses bool // also send almost-correct frames, for example with one byte added, removed or changed
 }
 
+// SlowDial configures the fault of that name.
+type SlowDial struct {
+	Delay    clock.Time
+	InBursts bool // dials are slow only during fault bursts
+	OneNode  bool // only the dials to Node are slow
+	Node     int16
+}
+
+// Lasting describes the delay if it outlasts the fault bursts, and otherwise returns "".
+func (d SlowDial) Lasting() string {
+	switch {
+	case d.Delay == 0 || d.InBursts:
+		return ""
+	case d.OneNode:
+		return fmt.Sprintf("a slow dial to node %d takes %s longer", d.Node, trace.Span(d.Delay))
+	}
+	return fmt.Sprintf("a slow dial to any node takes %s longer", trace.Span(d.Delay))
+}
+
 // NemesisParams configures fault bursts and how often the nemesis acts during them. Most faults occur only in bursts.
 type NemesisParams struct {
 	Burst   Window // duration of a burst; zero disables bursts
 	CalmMax int    // maximum length of the healthy period between bursts, measured in grants
+
+	// DialsMax, if positive, ends a burst early once the clients have dialed this many times during it.
+	DialsMax int
 
 	// BurstFirst forces the run to start with a fault burst. By default, one run in five does.
 	BurstFirst bool

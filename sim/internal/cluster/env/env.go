@@ -40,6 +40,7 @@ type Env struct {
 	pause       pause
 	dialers     []frames.Dialer // indexed by network connection
 	healthy     bool            // no fault burst is in progress
+	dialsLeft   int             `state:"unexplored: no scope limits its dials"` // see CountDial
 	opsLeft     int             // remaining acquires and releases; starts at Params.Ops
 	budgets     config.Budgets  // remaining injections of each fault that Params.Budgets limits
 	serverFault fault.Fault     `state:"report"`
@@ -64,6 +65,7 @@ func (e *Env) Reset(p *config.Params, src choice.Source) {
 
 	e.pause = pause{}
 	e.healthy = !p.IsScope() // A scope is one long fault burst. In other runs, the nemesis starts the bursts.
+	e.dialsLeft = 0
 	e.opsLeft = p.Ops
 	e.budgets = p.Budgets
 	e.serverFault = fault.None
@@ -88,6 +90,7 @@ func (e *Env) CopyFrom(src *Env) {
 	e.pause = src.pause
 	e.dialers = append(e.dialers[:0], src.dialers...)
 	e.healthy = src.healthy
+	e.dialsLeft = src.dialsLeft
 	e.opsLeft = src.opsLeft
 	e.budgets = src.budgets
 	e.serverFault = src.serverFault

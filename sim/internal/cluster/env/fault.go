@@ -51,7 +51,17 @@ func (e *Env) Rate(f fault.Fault) uint16 {
 func (e *Env) Healthy() bool { return e.healthy }
 
 // SetHealthy records the start or the end of a fault burst.
-func (e *Env) SetHealthy(healthy bool) { e.healthy = healthy }
+func (e *Env) SetHealthy(healthy bool) { e.healthy, e.dialsLeft = healthy, e.Params.Nemesis.DialsMax }
+
+// CountDial records that a client dials. The dial may end the current fault burst; see NemesisParams.DialsMax.
+func (e *Env) CountDial() {
+	if e.healthy || e.dialsLeft == 0 {
+		return
+	}
+	if e.dialsLeft--; e.dialsLeft == 0 {
+		e.ArmAt(EndOfBurst, 0, e.Now(), e.Now())
+	}
+}
 
 // BurstEnd returns the latest time the current burst can end, or the current time if no burst is in progress.
 func (e *Env) BurstEnd() clock.Time {

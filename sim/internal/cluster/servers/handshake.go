@@ -43,7 +43,7 @@ func (s *Servers) accepted(c int32) {
 	case s.env.MaybeInject(fault.BadChallenge, at):
 		bad := badChallenges[s.p.Traits.Wire]
 		s.WriteBytes(c, bad[s.env.Choose("server.challenge", len(bad))])
-	case node == s.server.Leader && s.env.MaybeInject(fault.SlowAdmission, at):
+	case (node == s.server.Leader || s.p.Server.SlowFollowers) && s.env.MaybeInject(fault.SlowAdmission, at):
 		s.env.Arm(env.LateChallenge, int(c), config.Exactly(s.p.Server.Admission))
 	case s.env.MaybeInject(fault.LateChallenge, at):
 		s.env.Arm(env.LateChallenge, int(c), s.p.Server.ChallengeDelay)

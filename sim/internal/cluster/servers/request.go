@@ -6,17 +6,18 @@ import (
 	"ticketing/model/trace"
 	"ticketing/model/wire03"
 	"ticketing/network"
+	"ticketing/sim/engine/clock"
 	"ticketing/sim/internal/cluster/frames"
 )
 
 // Dial makes a client's host dial node n on connection c, which must be the network's next connection.
 func (s *Servers) Dial(from network.Host, n int16, c int32) {
 	s.server.Begin(c, n)
-	if s.broken[n] == frozenOnDial { // This node never answers a dial.
-		s.env.Net.DialLost(&s.env.Queue, s.env.Source, from, network.Host(n))
-	} else {
-		s.env.Net.Dial(&s.env.Queue, s.env.Source, from, network.Host(n))
+	delay := clock.Never
+	if s.broken[n] != frozenOnDial {
+		delay = s.drawDialDelay(n, c)
 	}
+	s.env.Net.DialAfter(&s.env.Queue, s.env.Source, from, network.Host(n), delay)
 	s.noteBrokenNode(c)
 }
 

@@ -46,6 +46,31 @@ func (s *Servers) drawWorkTime(n int16) config.Window {
 	return config.Exactly(s.slow.work)
 }
 
+// dialDelay returns how long the SlowDial fault would now delay a dial to node n.
+func (s *Servers) dialDelay(n int16) clock.Time {
+	d := &s.p.Server.SlowDial
+	if d.OneNode && d.Node != n || d.InBursts && s.env.Healthy() {
+		return 0
+	}
+	return d.Delay
+}
+
+// drawDialDelay returns how long connection c's dial to node n is delayed. It may inject the SlowDial fault.
+func (s *Servers) drawDialDelay(n int16, c int32) clock.Time {
+	delay := s.dialDelay(n)
+	if delay == 0 || !s.env.Draws(fault.SlowDial) {
+		return 0
+	}
+	s.env.BeginFault(s.AtConn(c)).Pause = delay
+	s.env.Inject(fault.SlowDial)
+	return delay
+}
+
+// LeaderDelay returns the most time that faults now add to a dial to the leader, including its handshake.
+func (s *Servers) LeaderDelay() clock.Time {
+	return s.dialDelay(s.server.Leader) + s.p.Server.Admission
+}
+
 // slowDown makes node n slow for the rest of the burst.
 func (s *Servers) slowDown(n int16) {
 	work := s.p.Server.SlowWork

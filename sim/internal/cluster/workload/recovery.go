@@ -273,7 +273,7 @@ func (w *Workload) callInRecovery(v *caller) {
 	attemptsLeft := 0
 	switch r.stage {
 	case gettingLock:
-		wait = attemptWait
+		wait = w.drawAttemptWait()
 		attemptsLeft = w.p.RecoveryAttempts() - r.turn + 1
 		r.clients[v.client].triedAt = w.env.Now()
 	case revisitingKeys:
@@ -303,6 +303,15 @@ func (w *Workload) callInRecovery(v *caller) {
 	w.makeCall(v, &args)
 }
 
+// drawAttemptWait returns the wait of an acquire in the gettingLock stage, in milliseconds. Retries vary it, because on
+// a slow network each attempt could otherwise connect just as its wait ends, with too little time left for the reply.
+func (w *Workload) drawAttemptWait() uint32 {
+	if w.recovery.turn == 1 {
+		return attemptWait
+	}
+	return attemptWait + 5000*uint32(w.env.Choose("caller.attempt-wait", 2))
+}
+
 // holdInRecovery handles a lock granted during the recovery phase. It either schedules the release or keeps the lock
 // for a later stage. If mayRelease is false, the token is a duplicate that the client cannot release again, so we
 // abandon the lock.
@@ -323,7 +332,7 @@ func (w *Workload) holdInRecovery(v *caller, mayRelease bool) {
 //
 // A disconnected client may reject a call and start dialing in the background. If it also closes idle connections, it
 // will be disconnected again by the next regular attempt. We therefore retry after the dial has had time to complete,
-// but before any of the client's timeouts can expire.
+// which takes up to six messages, but before any of the client's timeouts can expire.
 func (w *Workload) maybeRepeatAttempt(v *caller) (scheduled bool) {
 	r := &w.recovery
 	t := &r.clients[v.client]
@@ -334,7 +343,7 @@ func (w *Workload) maybeRepeatAttempt(v *caller) (scheduled bool) {
 	immediate := w.env.Now()-t.triedAt <= w.recoveryGap()
 	t.repeated = r.turn < w.p.RecoveryAttempts() && immediate && !t.repeated
 	if t.repeated {
-		delay := w.p.Server.Admission + w.p.Traits.ShortestTimeout/2
+		delay := w.servers.LeaderDelay() + max(w.p.Traits.ShortestTimeout/2, 6*w.p.Net.DelayMax)
 		v.state = recovering
 		w.schedule(v, config.Exactly(delay))
 	}

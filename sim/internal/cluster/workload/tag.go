@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"ticketing/model/trace"
-	"ticketing/model/wire03"
 	"ticketing/sim/engine/clock"
 )
 
@@ -83,13 +82,14 @@ func (w *Workload) retire(t tag) {
 func (w *Workload) isFree(t tag) bool { return w.taggedOp(t) == 0 && !slices.Contains(w.retired, t) }
 
 // uniqueLease returns a lease for which tag t is free. It searches upward from t.lease in one-second steps, wrapping
-// around at wire03.MaxSeconds.
+// around at the longest lease that the wire can carry.
 func (w *Workload) uniqueLease(t tag) uint32 {
-	for range wire03.MaxSeconds {
+	longest := uint32(w.p.Traits.Wire.MaxLease() / clock.Millisecond)
+	for range longest / 1000 {
 		if w.isFree(t) {
 			return t.lease
 		}
-		t.lease = t.lease%(wire03.MaxSeconds*1000) + 1000
+		t.lease = t.lease%longest + 1000
 	}
 	panic("workload: a client has more acquires of one key than there are leases")
 }
