@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -33,7 +34,7 @@ func (s *Servers) accepted(c int32) {
 	case broken.frozen():
 		// The connection stays open and silent.
 	case s.env.MaybeInject(fault.NoChallenge, at):
-		// The connection stays open, but the challenge never arrives.
+		s.beginChallenge(c) // The connection stays open, but the challenge never ends.
 	case s.env.IsNodePaused(node):
 		// The kernel accepts connections even while the process is paused. Schedule the challenge with no delay, so
 		// that it is sent as soon as the node resumes.
@@ -76,6 +77,26 @@ func (s *Servers) challenge(c int32) {
 	if !s.p.Server.Wire04 {
 		s.maybeGreet(c)
 	}
+}
+
+// beginChallenge sends nothing on connection c, or the start of a challenge: its first byte, or all but its last. A
+// client must not take those bytes as a reason to stop its handshake timer.
+func (s *Servers) beginChallenge(c int32) {
+	if s.p.IsScope() {
+		return
+	}
+	whole := validChallenges[s.p.Traits.Wire]
+	if size := [...]int{0, 1, len(whole) - 1}[s.env.Choose("server.challenge-part", 3)]; size > 0 {
+		s.WriteBytes(c, whole[:size])
+	}
+}
+
+// validChallenges holds a challenge for each wire format.
+var validChallenges = [...][]byte{
+	trace.Wire03: wire03.Append(nil, &wire.Message{
+		Op: wire.OpChallenge, Key: []byte(wire03.ChallengeName), Text: []byte("0"),
+	}),
+	trace.Wire04: wire04.Append(nil, &wire.Message{Op: wire.OpChallenge, Text: make([]byte, wire04.NonceSize)}),
 }
 
 // maybeGreet may greet the new connection c with a leader notice (L), if the node knows who the leader is.
@@ -140,7 +161,7 @@ func badChallenges03() (all [][]byte) {
 // badChallenges04 returns challenges that each have one corrupted byte in the name, version, mode or Slot field.
 func badChallenges04() (all [][]byte) {
 	for at := range wire04.ChallengeSize - wire04.NonceSize {
-		bad := wire04.Append(nil, &wire.Message{Op: wire.OpChallenge, Text: make([]byte, wire04.NonceSize)})
+		bad := slices.Clone(validChallenges[trace.Wire04])
 		bad[at] ^= 0x20
 		all = append(all, bad)
 	}
