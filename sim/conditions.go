@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"ticketing/client/demux"
+	"ticketing/model/fault"
+	"ticketing/model/probe"
 	"ticketing/model/trace"
 	"ticketing/sim/adapter"
 	"ticketing/sim/internal/cluster/config"
@@ -33,7 +35,6 @@ func conditionsOf(p *config.Params, s Spec) (list []string) {
 	add(s.Latency != "", "messages take %s", s.Latency)
 	add(s.Lease != "", "callers ask for leases of %s", s.Lease)
 	add(s.Hold != "", "callers hold locks for %s", s.Hold)
-	add(server.SlowDial.Lasting() != "", "%s", server.SlowDial.Lasting())
 	add(server.Work.Max > ideal.Server.Work.Max, "commits take up to %s", trace.Span(server.Work.Max))
 	add(0 < net.Buffer && net.Buffer < smallBuffer, "a connection buffers %d bytes", net.Buffer)
 	add(server.ProposalsMax < ideal.Server.ProposalsMax, "a node is busy at a backlog of %d", server.ProposalsMax)
@@ -43,9 +44,10 @@ func conditionsOf(p *config.Params, s Spec) (list []string) {
 
 // slowTimesOf returns report lines about the times that may keep a client from making progress after the faults stop:
 // a lasting delay of dials, and each time that can exceed the client's timeout for it.
-func slowTimesOf(p *config.Params, a *adapter.Adapter) (lines []string) {
-	if text := p.Server.SlowDial.Lasting(); text != "" {
-		lines = append(lines, text)
+func slowTimesOf(p *config.Params, a *adapter.Adapter, probes *probe.Counts) (lines []string) {
+	if d := p.Server.SlowDial; !d.InBursts && probes.Hits(fault.SlowDial.Probe()) > 0 {
+		lines = append(lines, fmt.Sprintf("%v delays a dial by %s, also between fault bursts",
+			fault.SlowDial, trace.Span(d.Delay)))
 	}
 
 	compare := func(what string, messages time.Duration, name string, timeout time.Duration) {

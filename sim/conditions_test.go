@@ -20,7 +20,7 @@ var notConditions = map[string]string{
 	"the client, whose options the heading lists": "Traits Tuning Policy OwnerBase Entropy",
 	"it acts only through a fault, which the heading lists": "Rates Budgets Nemesis Net.Conns Net.Cuts Net.StallMin " +
 		"Net.StallMax Net.KeepAlive Server.Election Server.HoldReply Server.ChallengeDelay Server.Admission " +
-		"Server.SlowFollowers Server.SlowWork Server.BrokenNodes Server.GrantsOnly Server.NearMisses",
+		"Server.SlowFollowers Server.SlowDial Server.SlowWork Server.BrokenNodes Server.GrantsOnly Server.NearMisses",
 	"a name, a number or a design that an ideal cluster may have too": "Names Aliases OpShift Server.Addrs " +
 		"Server.Secret Server.ChallengeName Server.Wire04 Server.Fingerprint Server.Regrant Server.QueueDies " +
 		"Server.QueueLost Server.LeaseRestarts Server.WaitRestart Server.FirstToken Server.TokenGapMax " +
@@ -55,8 +55,6 @@ func TestConditionsCoverEveryParameter(t *testing.T) {
 				*value = time.Hour
 			case *config.Window:
 				value.Max = time.Hour
-			case *config.SlowDial:
-				value.Delay = time.Hour
 			}
 			require.Len(t, conditionsOf(&p, Spec{}), 1, prefix+field.Name)
 		}

@@ -39,7 +39,7 @@ type simulationFlags struct {
 
 // deploymentFlags describe a cluster and its callers.
 type deploymentFlags struct {
-	Latency string `placeholder:"TIME" help:"Delay each message by a duration or a range, such as 200us or 20ms..40ms."`
+	Latency string `placeholder:"TIME" help:"One-way delay: a duration or a range, such as 200us or 20ms..40ms."`
 	Lease   string `placeholder:"TIME" help:"Ask for leases of this duration or range."`
 	Hold    string `placeholder:"TIME" help:"Hold each lock for this duration or range."`
 	Nodes   string `placeholder:"N" help:"Simulate 1 to 5 server nodes."`

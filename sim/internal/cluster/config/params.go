@@ -6,8 +6,6 @@
 package config
 
 import (
-	"fmt"
-
 	"ticketing/client/demux"
 	"ticketing/model/fault"
 	"ticketing/model/trace"
@@ -161,17 +159,6 @@ type SlowDial struct {
 	InBursts bool // dials are slow only during fault bursts
 	OneNode  bool // only the dials to Node are slow
 	Node     int16
-}
-
-// Lasting describes the delay if it outlasts the fault bursts, and otherwise returns "".
-func (d SlowDial) Lasting() string {
-	switch {
-	case d.Delay == 0 || d.InBursts:
-		return ""
-	case d.OneNode:
-		return fmt.Sprintf("a slow dial to node %d takes %s longer", d.Node, trace.Span(d.Delay))
-	}
-	return fmt.Sprintf("a slow dial to any node takes %s longer", trace.Span(d.Delay))
 }
 
 // NemesisParams configures fault bursts and how often the nemesis acts during them. Most faults occur only in bursts.
