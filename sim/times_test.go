@@ -62,7 +62,7 @@ func TestOwnDeploymentsPass(t *testing.T) {
 	}
 }
 
-// A client cannot tell a slow dial from a slow handshake by the total alone: the connection itself must open late.
+// The connection itself opens late, not just its handshake, and the end of a fault burst does not hurry it.
 func TestSlowDialOpensLate(t *testing.T) {
 	r := sim.NewRunner(nil)
 	s := sim.Spec{Scenario: "calm", Clients: 1, Faults: "net.slow-dial=1,others=0"}

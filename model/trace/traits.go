@@ -66,8 +66,8 @@ type Traits struct {
 	// Regrant is true if the client relies on the server to answer a repeated acquire with the owner's existing grant.
 	Regrant bool
 	// Sockets is true if the client is a real process. The simulator then restricts itself to numeric loopback
-	// addresses, printable ASCII secrets, keys without whitespace or control characters, and draws latencies of at least a
-	// millisecond. The process adapter sets this field; clients do not declare it.
+	// addresses, printable ASCII secrets, keys without whitespace or control characters, and draws latencies of at
+	// least a millisecond. The process adapter sets this field; clients do not declare it.
 	Sockets bool
 
 	// Optional features of the client's API.

@@ -92,7 +92,8 @@ func TestDrawnTimesFitTheOptions(t *testing.T) {
 
 // Only SlowLeader promises more than the shortest timeout, and only for the challenge.
 func TestDrawnTimesFitTheBounds(t *testing.T) {
-	for _, traits := range []trace.Traits{{}, {Sockets: true}, {ShortestTimeout: 3 * time.Second, SlowLeader: time.Minute}} {
+	patient := trace.Traits{ShortestTimeout: 3 * time.Second, SlowLeader: time.Minute}
+	for _, traits := range []trace.Traits{{}, {Sockets: true}, patient} {
 		for seed := range long.N[uint64](1000, 20_000) {
 			p := drawMixed(seed, thirdParty(traits), spec.Spec{})
 			require.LessOrEqual(t, p.Server.Admission, p.Traits.SlowLeader)
@@ -108,7 +109,7 @@ func TestFixedTimesNeverAdapt(t *testing.T) {
 	full := *core.Default
 	full.Cost, full.Guest = 100, true
 	for _, a := range []*adapter.Adapter{core.Default, &full, thirdParty(trace.Traits{Sockets: true})} {
-		for _, delay := range []config.Window{{Min: 20 * time.Microsecond, Max: ms / 2}, config.Exactly(2 * time.Second)} {
+		for _, delay := range []config.Window{window(ms/50, ms/2), config.Exactly(2 * time.Second)} {
 			given := spec.Spec{
 				Latency: spec.Range(delay).String(), Lease: "1h", Hold: "1m..10m", Faults: "lease-expiry=0",
 			}

@@ -60,7 +60,8 @@ func CheckTimes(s spec.Spec, a *adapter.Adapter) error {
 	}
 	wire := a.Traits(&demux.Options{}).Wire
 	if times.Lease != nil && times.Lease.Max > wire.MaxLease() {
-		return fmt.Errorf("wire %v can carry a lease of at most %d s, not %v", wire, wire.MaxLease()/time.Second, times.Lease)
+		return fmt.Errorf("wire %v can carry a lease of at most %d s, not %v",
+			wire, wire.MaxLease()/time.Second, times.Lease)
 	}
 	return nil
 }

@@ -8,6 +8,8 @@ import (
 	"ticketing/sim/internal/cluster/env"
 )
 
+// This file makes a node slow to commit, or slow to reach.
+
 // probeBacklog is hit when a slow node has several requests waiting.
 var probeBacklog = probe.New("server.slow-backlog")
 
