@@ -94,8 +94,11 @@ func slowAdmission(p *builder) {
 // the client has left for connecting. One that ends with each fault burst can have any length.
 func slowDial(p *builder) {
 	d := &p.Server.SlowDial
-	if p.rarely("scenario.one-slow-node", 4) {
-		d.OneNode, d.Node = true, int16(p.choose("scenario.slow-dial-node", p.Nodes))
+	oneNode := func() uint8 { return 1 << p.choose("scenario.slow-dial-node", p.Nodes) }
+	if p.rarely("scenario.one-slow-node", 6) {
+		d.Spared = (1<<p.Nodes - 1) &^ oneNode()
+	} else if p.Nodes > 1 && p.rarely("scenario.one-near-node", 3) { // The other nodes are in another region.
+		d.Spared = oneNode()
 	}
 
 	longest := p.connectLimit() - p.connectTime()

@@ -47,8 +47,8 @@
 //   - Broken nodes: a minority of nodes may freeze or stay down permanently, reply to everything with an error, or pass
 //     the leader check and then fail every request. A node may also be slow for an entire burst. After the recovery
 //     phase has used a connection for every kind of reply, the leader may freeze during a long wait.
-//   - Slow connections: dials or challenges may be slow for the entire run, at one node or at all, up to the delay that
-//     the client's bounds allow. During bursts, a dial may take a minute.
+//   - Slow connections: dials or challenges may be slow for the entire run, at some nodes or at all, up to the delay
+//     that the client's bounds allow. During bursts, a dial may take a minute.
 //   - Faults: each fault is disabled, rare or frequent in a given run (swarm testing). Package fault lists them all.
 //
 // A run is never milder than a correct client needs, except to save time. "What a sweep does not find" in sim/README.md

@@ -46,10 +46,11 @@ func TestMixHasSlowWorlds(t *testing.T) {
 		"a long outage":  func(p *config.Params) bool { return p.Nemesis.Burst.Min >= 10*time.Minute },
 		"slow followers": func(p *config.Params) bool { return p.Server.SlowFollowers },
 		"a slow burst":   func(p *config.Params) bool { return p.Server.SlowDial.InBursts },
-		"one slow node":  func(p *config.Params) bool { return p.Server.SlowDial.OneNode },
+		"one slow node":  func(p *config.Params) bool { return p.Nodes == 3 && p.Server.SlowDial.Spared == 0b011 },
+		"one near node":  func(p *config.Params) bool { return p.Nodes == 3 && p.Server.SlowDial.Spared == 0b001 },
 		"slow dials and a broken node": func(p *config.Params) bool {
 			d := p.Server.SlowDial
-			return d.Delay > time.Second && !d.InBursts && !d.OneNode && p.Server.BrokenNodes > 0
+			return d.Delay > time.Second && !d.InBursts && d.Spared == 0 && p.Server.BrokenNodes > 0
 		},
 	} {
 		for _, a := range []*adapter.Adapter{core.Default, other} {

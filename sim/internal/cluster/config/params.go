@@ -156,9 +156,8 @@ type ServerParams struct {
 // SlowDial configures the fault of that name.
 type SlowDial struct {
 	Delay    clock.Time
-	InBursts bool // dials are slow only during fault bursts
-	OneNode  bool // only the dials to Node are slow
-	Node     int16
+	InBursts bool  // dials are slow only during fault bursts
+	Spared   uint8 // bit set of the nodes whose dials are never slow
 }
 
 // NemesisParams configures fault bursts and how often the nemesis acts during them. Most faults occur only in bursts.

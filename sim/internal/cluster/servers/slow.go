@@ -51,7 +51,7 @@ func (s *Servers) drawWorkTime(n int16) config.Window {
 // dialDelay returns how long the SlowDial fault would now delay a dial to node n.
 func (s *Servers) dialDelay(n int16) clock.Time {
 	d := &s.p.Server.SlowDial
-	if d.OneNode && d.Node != n || d.InBursts && s.env.Healthy() {
+	if d.Spared>>n&1 != 0 || d.InBursts && s.env.Healthy() {
 		return 0
 	}
 	return d.Delay
@@ -70,7 +70,7 @@ func (s *Servers) drawDialDelay(n int16, c int32) clock.Time {
 
 // LeaderDelay returns the most time that faults now add to a dial to the leader, including its handshake.
 func (s *Servers) LeaderDelay() clock.Time {
-	return s.dialDelay(s.server.Leader) + s.p.Server.Admission
+	return s.dialDelay(max(0, s.server.Leader)) + s.p.Server.Admission
 }
 
 // slowDown makes node n slow for the rest of the burst.
