@@ -23,6 +23,10 @@ func TestRetry(t *testing.T) {
 		require.ErrorIs(t, err, client.ErrBusy)
 		require.EqualValues(t, 3, tries())
 
+		_, _, err = client.Retry{Tries: 12}.Acquire(context.Background(), c, "key", minute)
+		require.ErrorIs(t, err, client.ErrBusy)
+		require.EqualValues(t, 3+12, tries(), "a limit above the default counts too")
+
 		// The wait and the context also limit the retries.
 		ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 		defer cancel()
