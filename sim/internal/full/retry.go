@@ -41,6 +41,9 @@ func (a *acquire) drawRetry() client.Retry {
 	if a.method != retryAcquire && a.method != retryDo || !a.traced {
 		return client.Retry{Tries: 1}
 	}
+	if a.budget() >= 8*time.Second { // Few waits are long enough for more than the default tries, so use them.
+		return client.Retry{Tries: a.oneOf("tries", 0, 12, 12, 12, 3, 12)}
+	}
 	return client.Retry{Tries: a.oneOf("tries", 0, 0, 1, 2, 3, 12)}
 }
 
