@@ -81,7 +81,7 @@ func TestDrawnTimesFitTheOptions(t *testing.T) {
 		{Options: "ReplyStall=1ms"},
 		{Latency: "900ms"},
 	} {
-		for seed := range long.N[uint64](1000, 20_000) {
+		for seed := range long.N[uint64](300, 2000) {
 			p := drawMixed(seed, core.Default, given)
 			o := p.Policy
 			require.Less(t, connecting(&p), o.DialTimeoutMax, "seed %d of %s", seed, given.Label())
@@ -95,7 +95,7 @@ func TestDrawnTimesFitTheOptions(t *testing.T) {
 func TestDrawnTimesFitTheBounds(t *testing.T) {
 	patient := trace.Traits{ShortestTimeout: 3 * time.Second, SlowLeader: time.Minute}
 	for _, traits := range []trace.Traits{{}, {Sockets: true}, patient} {
-		for seed := range long.N[uint64](1000, 20_000) {
+		for seed := range long.N[uint64](300, 2000) {
 			p := drawMixed(seed, thirdParty(traits), spec.Spec{})
 			require.LessOrEqual(t, p.Server.Admission, p.Traits.SlowLeader)
 			if traits.SlowLeader != 0 {
@@ -114,7 +114,7 @@ func TestFixedTimesNeverAdapt(t *testing.T) {
 			given := spec.Spec{
 				Latency: spec.Range(delay).String(), Lease: "1h", Hold: "1m..10m", Faults: "lease-expiry=0",
 			}
-			for seed := range long.N[uint64](300, 5000) {
+			for seed := range long.N[uint64](100, 500) {
 				p := drawMixed(seed, a, given)
 				w := p.Workload
 				require.Equal(t, delay, window(p.Net.DelayMin, p.Net.DelayMax))

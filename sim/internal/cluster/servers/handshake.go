@@ -82,7 +82,7 @@ func (s *Servers) challenge(c int32) {
 // beginChallenge sends nothing on connection c, or the start of a challenge: its first byte, or all but its last. A
 // client must not take those bytes as a reason to stop its handshake timer.
 func (s *Servers) beginChallenge(c int32) {
-	if s.p.IsScope() {
+	if s.p.IsScope() || s.env.IsNodePaused(s.NodeOf(c)) {
 		return
 	}
 	whole := validChallenges[s.p.Traits.Wire]
