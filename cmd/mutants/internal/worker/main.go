@@ -80,7 +80,7 @@ func sweepSeeds(j job.Job) (kill job.Kill, err error) {
 			return job.Kill{Seeds: count}, err
 		}
 		r := &total.Findings[0].Example
-		seeds.From = r.Seed + 1
+		seeds.From += total.Seeds // r.Seed can be outside the range, because confirming a failure runs other seeds.
 
 		if !j.ChecksOnly || r.Verdict != sim.Unknown {
 			rules, err := broken(client, r)
