@@ -353,6 +353,48 @@ func TestSlowLeaderIsReachedDespiteNoLeader(t *testing.T) {
 	})
 }
 
+// nearAndFar returns a client for which only the last node answers at once. It has no leader until isHealed is set, and
+// until then a dial to another node takes farDial.
+func nearAndFar(t *testing.T, farDial time.Duration, isHealed *atomic.Bool) *client.Client {
+	s, cutOff := clienttest.New(clienttest.Options{Nodes: 3}), clienttest.New(clienttest.Options{})
+	t.Cleanup(s.Close)
+	t.Cleanup(cutOff.Close)
+	cutOff.SetLeader(-1)
+	return start(t, client.Options{Addrs: s.Addrs, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+		switch {
+		case isHealed.Load():
+		case addr == s.Addrs[2]:
+			return healthy(ctx, cutOff)
+		default:
+			select {
+			case <-time.After(farDial):
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			}
+		}
+		return s.Network.Dial(ctx, addr)
+	}})
+}
+
+func TestFarNodesAreReachedDespiteNearNoLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		require.NoError(t, try(nearAndFar(t, 20*time.Second, new(atomic.Bool)), 5*time.Minute))
+	})
+}
+
+// Patience with nodes that may be slow must not delay the recovery from a minute in which they were down.
+func TestReturnOfMajorityIsNoticedSoon(t *testing.T) {
+	for outage := time.Second; outage <= time.Minute; outage += time.Second {
+		synctest.Test(t, func(t *testing.T) {
+			var isHealed atomic.Bool
+			c, healedAt := nearAndFar(t, never, &isHealed), time.Now().Add(outage)
+			time.AfterFunc(outage, func() { isHealed.Store(true) })
+			require.NoError(t, try(c, time.Hour))
+			require.Less(t, time.Since(healedAt), 7*time.Second, "a dial of 4 s and a backoff, after %v", outage)
+		})
+	}
+}
+
 // A call can end before the first dial has timed out.
 func TestLookupInProgressIsNamed(t *testing.T) {
 	byName(t, fakeNetwork{lookup: time.Hour}, func(t *testing.T, c *client.Client, _ *strings.Builder) {

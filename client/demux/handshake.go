@@ -88,7 +88,7 @@ func (m *Machine) prove(c *conn) {
 	m.failures = [numClasses]uint8{}
 	m.dialDoublings, m.keptDoublings = 0, 0
 	m.hadSlowHandshake, c.slowHandshake = false, false
-	m.timedOut = 0
+	m.timedOut, m.minorityRounds = 0, 0
 	m.postponeHeartbeat(c)
 	m.postponeFailover(c)
 
