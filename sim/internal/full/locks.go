@@ -29,7 +29,7 @@ type ledger struct {
 type lock struct {
 	grants   int        // how often callers received the grant; more than once only if a node is faulty
 	number   int        // the value of ledger.grants at the latest of those times
-	leaseEnd demux.Time // measured from the first of those times
+	leaseEnd demux.Time // the earliest end among those leases, any of which the client may take for the true one
 
 	heldUntil demux.Time // the end of the lease, or 0 once a release was requested
 	promises  int        // calls to Do that have yet to release the lock
@@ -73,7 +73,7 @@ func (l *ledger) grant(s *step, id grantID, lease uint32, promised bool) {
 	k.mayUntil = max(k.mayUntil, k.heldUntil) // An earlier copy may have gone untracked, and have the longer lease.
 	k.number, k.heldUntil = l.grants, s.now+fromMillis(lease)
 	l.lastEnd = max(l.lastEnd, k.heldUntil)
-	if k.grants == 1 {
+	if k.grants == 1 || k.heldUntil < k.leaseEnd {
 		k.leaseEnd = k.heldUntil
 	}
 	if promised {
